@@ -89,11 +89,13 @@ async def open_desks(
     has_ssis: bool = True,
     contract: str = NEWEST,
     own_figures_first: bool = False,
+    confirm_by_acceptance: bool = False,
     **custodian,
 ) -> AsyncIterator[Desks]:
     """Run the node. custodian: further settings of the manager's."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED, has_ssis=has_ssis)
-    node, rules = scene.sp1, {"agreeing": {"own_figures_first": own_figures_first}}
+    agreeing = {"own_figures_first": own_figures_first, "confirm_by_acceptance": confirm_by_acceptance}
+    node, rules = scene.sp1, {"agreeing": agreeing}
     node.network = founded(
         SERVED, contract, also=tuple(BLOCK.funds), plan={"replicas": 1, "calendars": [HOLIDAYS]}, **rules
     )

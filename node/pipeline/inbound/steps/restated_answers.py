@@ -15,6 +15,7 @@ from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, HeldCopy, is_generated
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.references import resolve_sent
+from node.pipeline.inbound.steps.consent import is_consent
 
 _Response = Affirmation | AllocationResponse | BlockResponse
 
@@ -63,10 +64,16 @@ def _spread(records: CopyRecords, response: _Response) -> list[_Response]:
         reference: resolve_sent(records.connection, records.author, reference).list_accepted(response)
         for reference in copy.funds
     }
-    # The kept funds are agreed already, so the response is about the request alone.
-    if copy.trade and copy.name in known:
+    # In the copy of a request the kept funds are agreed already, so only the pending messages are answered.
+    is_request = bool(copy.trade) and copy.name in known
+    standing = [
+        name for name in known if any(record.live and record.asks == is_request for record in known[name])
+    ]
+    # One rejection ends the whole change.
+    if is_request and (
+        copy.name not in standing or not is_consent(response) or isinstance(response, BlockResponse)
+    ):
         return [response]
-    standing = [name for name in known if any(record.live and not record.asks for record in known[name])]
     if not standing:
         return []
     # A response about a fund that the copy lacks is passed on, so that the matching rejects it.

@@ -67,6 +67,10 @@ class Counterparties:
             await self.desks.send(BROKER, "AK", *replies)
         await self.answer()
 
+    def skip_unread(self) -> None:
+        """Leave the deliveries so far unanswered."""
+        self._read = len(self.desks.node.link.sent)
+
     def list_instructed(self) -> list[list[tuple[int, int]]]:
         """List the quantity and amount of each custodian's live instructions."""
         return [sorted(live.values()) for live in self._instructions.values()]
@@ -563,3 +567,17 @@ async def test_a_downgrade_leaves_only_the_references_of_messages(tmp_path: Path
         assert connection.execute(query).fetchall() == [(0,), (1,)]
         revert_tables(connection)
         assert connection.execute(query).fetchall() == [(0,)]
+
+
+@pytest.mark.parametrize(("accepted", "instructed"), [("B-2", NEW_INSTRUCTIONS), ("B-1", OLD_INSTRUCTIONS)])
+async def test_only_the_last_copy_accepts_a_whole_rebooking(tmp_path: Path, accepted, instructed):
+    async with open_desks(tmp_path, confirm_by_acceptance=True) as desks:
+        others = Counterparties(desks)
+        others.rate = None
+        await desks.state(BROKER, "8", "E1")
+        await others.follow(*allocate("A", OLD))
+        await desks.send(INVESTOR, "MT514", *cancel("A"), *without_numbers(allocate("B", NEW)))
+        others.skip_unread()
+        await desks.accept(BROKER, "P", "", accepted)
+        await others.answer()
+        assert others.list_instructed() == [instructed] * 2
