@@ -82,7 +82,6 @@ RELEASE_PARTS = {
         "whole/test_many_guests.py",
         "whole/test_practise_beside_a_node.py",
         "node/core/store/test_store_growth.py",
-        "canonical/test_bounded_work.py",
         "node/trials",
     ),
     "further weeks": (
@@ -120,7 +119,6 @@ RELEASE_PARTS = {
         "node/cli/test_command_server.py::test_a_terminal_gets_its_width_and_colours",
         "node/cli/test_commands_refuse.py",
         "node/reporting/inspection/test_commands.py",
-        "canonical/test_diagnosis_markets.py",
         "node/web/page/test_date_formats.py",
         "node/web/page/test_queue_columns.py",
     ),
