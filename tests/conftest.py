@@ -5,6 +5,7 @@ Every run tries the same examples, in CI and elsewhere. YAKUJO_TESTS_SEARCH=1 se
 
 import gc
 import os
+import signal
 import sys
 from contextvars import ContextVar
 from pathlib import Path
@@ -93,6 +94,15 @@ def pytest_runtest_protocol(item: pytest.Function, nextitem: pytest.Item | None)
         result = yield
     if nextitem is None or nextitem.path != item.path:
         waits.forget_watched()
+    return result
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_timeout_set_timer():
+    """Repeat a test's timeout every half minute: asyncio only logs one that interrupts a callback."""
+    result = yield
+    left, _ = signal.getitimer(signal.ITIMER_REAL)
+    signal.setitimer(signal.ITIMER_REAL, left, 30)
     return result
 
 
