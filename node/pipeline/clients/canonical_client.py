@@ -168,8 +168,8 @@ class CanonicalClient(Client):
 
     @override
     def select_for_copy(self, messages: Sequence[Message]) -> Sequence[Message]:
-        """Return all messages: each is copied separately."""
-        return messages
+        """Select all messages of the wanted kinds: each is copied separately."""
+        return [message for message in messages if message.kind in self.settings.copies]
 
     @override
     def copy(

@@ -71,6 +71,7 @@ class CopyPlanner:
         self._planned: list[PlannedCopy] = []
         self._entry: Sequence[Message] = ()
         self._dropped: set[tuple[str | None, str]] = set()
+        self._replaced: dict[tuple[str, str], str] = {}  # by the new copy's mapping and reference
 
     def plan_entry(
         self, messages: Sequence[Message], change: CopiedChange, unreported: Sequence[Message]
@@ -198,8 +199,13 @@ class CopyPlanner:
         else:
             # A firm that has only affirmed was sent the cancellation itself, and holds nothing to replace.
             is_ended = layout is CopyLayout.REPLACE_ONLY and not change.is_paired
-            holding = None if message.replaces or is_ended else self._find_outdated(message)
-            copied = message.model_copy(update={"replaces": holding.copy.name}) if holding else message
+            # In canonical JSON, an allocation and its figures are two copies. Both replace the same message.
+            key = self.client.settings.copies[message.kind], message.reference
+            replaces = message.replaces or self._replaced.get(key)
+            holding = None if replaces or is_ended else self._find_outdated(message)
+            if holding is not None:
+                replaces = self._replaced[key] = holding.copy.name
+            copied = message.model_copy(update={"replaces": replaces}) if replaces else message
             planned = plan_copy(self.client, self.records, copied, self.held.collect_ended)
             if holding is not None:
                 is_each = layout is CopyLayout.EACH_FUND

@@ -3,10 +3,11 @@
 import json
 from pathlib import Path
 
+import pytest
 from scenes.messages.json_client import calculation, speaking_json
-from scenes.messages.messages import report
+from scenes.messages.messages import block, file, report
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
+from scenes.nodes.network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL
 from scenes.nodes.scene import Node, digest, in_folder, running
 
 from canonical.answer import Answer, AnswerStatus
@@ -89,3 +90,27 @@ async def test_a_backup_gets_the_answers_to_messages_sent_elsewhere(tmp_path: Pa
         here, there = answers(scene.sp2, "investor"), answers(scene.sp1, "investor")
         assert there
         assert {answer.id for answer in there} <= {answer.id for answer in here}
+
+
+@pytest.mark.parametrize(
+    "kinds",
+    [
+        (Kind.INVESTOR_CALCULATION,),
+        (Kind.ALLOCATION_INSTRUCTION,),
+        (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION),
+    ],
+)
+async def test_each_wanted_copy_of_a_rebooking_replaces_the_earlier_one(tmp_path: Path, kinds):
+    """The asset manager's rows are both an allocation and its figures, under one reference."""
+    scene = in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)
+    reader = speaking_json("broker", copies=dict.fromkeys(kinds, "canonical"))
+    scene.sp1.clients += (reader.model_copy(update={"name": "reader"}),)
+    first = block("A1", order="T1")
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B1", order="T1"))
+        for rows in (first, first.replace("新規", "取消"), block("A2", order="T1", commission="56000")):
+            await scene.sp2.arrives("investor", file(rows))
+            await scene.settled()
+        sent = (one.raw for one in scene.sp1.link.sent if (one.client, one.kind) == ("reader", "copy"))
+        copies = [(one.reference, one.replaces, one.kind) for one in map(MESSAGE.validate_json, sent)]
+        assert copies == [(*names, kind) for names in (("A1", None), ("A2", "A1")) for kind in kinds]
