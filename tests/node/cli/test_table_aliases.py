@@ -1,7 +1,10 @@
 """A broker's table may name its funds by aliases, also in a cancellation or correction."""
 
+import json
+
 import pytest
-from scenes.messages.table_links import add, table
+from scenes.messages.table_links import MANAGER, TERMS, TOYOTA, add, table
+from scenes.nodes.network_setup import RIVAL
 
 pytestmark = pytest.mark.heavy
 BROKER = "YAKUJOTRIALBROKER023"
@@ -37,3 +40,17 @@ def test_an_alias_counts_as_its_fund(drafted, action, shares, is_sent):
         assert link.send(write("NEW", ("F1", 100), (ALIAS, 300)))
         sent, rejections = link.send(write(action, *shares)), link.take_rejections()
         assert (bool(sent), bool(rejections)) == (is_sent, not is_sent), rejections
+
+
+@pytest.mark.parametrize(("size", "expected"), [(300, ["cancel"]), (500, [])])
+def test_a_cancellation_without_a_counterparty_may_use_an_alias(tmp_path, size, expected):
+    """The broker has two clients, and only the second has that alias."""
+    values = f"T1,NEW,Buy,{ALIAS},300,1000,100,841100,{TOYOTA},{MANAGER}"
+    trade = dict(zip(f"{HEADER},{TERMS},Counterparty".split(","), values.split(","), strict=True))
+    sample = json.dumps([trade]).encode()
+    cancellation = json.dumps([{"Ref": "T1", "Action": "CANCEL", "Fund": ALIAS, "Qty": str(size)}]).encode()
+    with add(tmp_path, sample, firm=BROKER) as first:
+        first.add_first_investor(RIVAL)
+        with first.restart() as link:
+            assert link.send(sample)
+            assert link.send(cancellation) == expected, link.take_rejections()

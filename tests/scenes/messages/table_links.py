@@ -50,6 +50,13 @@ class Link:
         plan.counterparties.append(plan.firms[lei])
         plan.network = plan._build_network()
 
+    def add_first_investor(self, lei: str) -> None:
+        """Give the broker a client without funds, which is listed first from the next `restart` on."""
+        plan, own = self._plan, {"lei": lei, "name": "Aoba Funds", "bic": None, "codes": (), "funds": ()}
+        plan.firms = {lei: plan.counterparties[0].model_copy(update=own), **plan.firms}
+        plan.counterparties.insert(0, plan.firms[lei])
+        plan.network = plan._build_network()
+
     def take_rejections(self) -> str:
         """Return the texts of the rejections since the last call."""
         texts = self.run.connection.execute("SELECT text FROM refused ORDER BY rowid").fetchall()

@@ -174,6 +174,40 @@ async def test_uncounted_funds_that_cite_their_order_are_pending_unless_wrong(tm
         assert statuses(scene.sp1) == statuses(scene.sp2) == expected.split()
 
 
+async def test_a_cancelled_fund_resent_after_the_allocation_changes_nothing(tmp_path: Path):
+    scene = iso_scene(tmp_path, contract=NEWEST)
+    scene.sp2.clients = (speaking_json("investor"),)
+    async with running(scene):
+        for name in ("F1", "cancelF1"):
+            await scene.sp1.arrives("broker-iso", build_cited_step(name))
+            await scene.settled()
+        await scene.sp2.arrives("investor", split_at_once(2, "F1", "F2", links={"client_order": "O7"}))
+        await scene.settled()
+        before = statuses(scene.sp1)
+        await scene.sp1.arrives("broker-iso", build_cited_step("F1") + b"\n", "again")
+        await scene.settled()
+        assert statuses(scene.sp1) == before
+        assert "<Rjctd>" not in "".join(list_delivered_texts(scene.sp1, "broker-iso"))
+
+
+async def test_uncounted_funds_that_wait_for_the_ledger_match(tmp_path: Path):
+    """Only the later funds cite the order."""
+    scene = iso_scene(tmp_path)
+    scene.sp2.clients = (speaking_json("investor"),)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, NEWEST, also=("F3",), agreeing=OPEN_FIGURES)
+    async with running(scene):
+        await scene.sp2.arrives("investor", split_at_once(2, "F1", "F2", "F3", links={"client_order": "O7"}))
+        await scene.settled()
+        scene.ledger.available = False
+        for raw in (confirmed_alone(2, "F1"), build_cited_step("F2"), build_cited_step("F3")):
+            await scene.sp1.arrives("broker-iso", raw)
+            await until(lambda: not scene.sp1.rows("SELECT 1 FROM raw WHERE state = 'stored'"))
+        scene.ledger.available = True
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
 async def test_a_trade_that_has_one_fund_matches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """By its quantity where its message states the block, else by the order or the asset manager's block."""
     monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
