@@ -160,6 +160,6 @@ async def test_a_successor_gets_later_trades_and_the_identity_while_open_trades_
         assert "no longer as a guest" in list_delivered_texts(host.node, "fix")[-1]
         await host.send(broker=broker_cancellation("A2", "A1"))
         sent = dict(host.node.rows("SELECT reference, counterparty FROM reference"))
-        assert sent == {"A1": host.guest.id, "A2": host.guest.id, "B1": INVESTOR}
+        assert sent == dict.fromkeys(("A1", "A2", "held copy A1"), host.guest.id) | {"B1": INVESTOR}
         assert host.find("hinoki") == host.find("ASMGJPJT") == (2, {"Investor"})
         assert load_state(host.scene.sp2).now.by_lei[host.guest.id].identity_key == key(9)
