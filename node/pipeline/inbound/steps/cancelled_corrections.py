@@ -5,6 +5,7 @@ cancels the trade. The sender cannot know whether the counterparty has consented
 """
 
 import sqlite3
+from collections.abc import Sequence
 
 from canonical.message import Cancellation, Message
 from canonical.submission import Submission
@@ -18,11 +19,9 @@ def with_earlier_cancelled(connection: sqlite3.Connection, submission: Submissio
         if not isinstance(message, Cancellation):
             return message
         target = resolve_sent(connection, submission.sender, message.cancels).find_latest(message)
-        withdraws = any(one.replaces or isinstance(one, Cancellation) for one in target)
-        is_statement = any(one.reference == message.cancels for one in target) and not any(
-            isinstance(one, Cancellation) and one.reference == message.cancels for one in target
-        )
-        return message.model_copy(update={"cancels_earlier": True}) if withdraws and is_statement else message
+        if not _is_correction(message.cancels, target):
+            return message
+        return message.model_copy(update={"cancels_earlier": True})
 
     messages = tuple(map(extend, submission.messages))
     return (
@@ -30,3 +29,14 @@ def with_earlier_cancelled(connection: sqlite3.Connection, submission: Submissio
         if messages == submission.messages
         else submission.model_copy(update={"messages": messages})
     )
+
+
+def _is_correction(reference: str, messages: Sequence[Message]) -> bool:
+    """Return whether a reference names new figures that take the place of earlier ones in a submission.
+
+    The correction of one fund of a block is submitted as that fund's cancellation and its new figures, both
+    under the correction's reference. A cancellation without figures corrects nothing.
+    """
+    withdraws = any(one.replaces or isinstance(one, Cancellation) for one in messages)
+    statements = (one for one in messages if not isinstance(one, Cancellation))
+    return withdraws and any(one.reference == reference for one in statements)
