@@ -10,7 +10,7 @@ from collections.abc import Container, Iterator
 from canonical.contracts.facade import account_key
 from canonical.guest_ids import is_guest_id
 from canonical.message import Role
-from canonical.result import Difference, FundState, Result
+from canonical.result import Difference, FundState, Result, Status, TradeStatus
 from canonical.settlement.agreed import add_settlement_details
 from canonical.settlement.conditions import flatten_settlement
 from canonical.settlement.disclosed_ssis import build_draft, name_fund
@@ -48,12 +48,15 @@ def list_failing_differences(
 
 
 def drop_supplied_details(connection: sqlite3.Connection, result: Result) -> Result:
-    """Return a result without the missing details that its funds' instructions take from elsewhere."""
+    """Return a result without the missing details that come from elsewhere, or that nobody needs."""
     if not any(is_missing_detail(one) for fund in result.funds for one in fund.differences):
         return result
     supplied = set(_list_supplied_details(connection, result))
 
     def drop(fund: FundState) -> FundState:
+        # An agreed trade lists an unmatched fund only to answer its cancellation. That fund does not settle.
+        if result.status is TradeStatus.MATCH_AGREED and fund.status is Status.UNMATCHED:
+            return fund.model_copy(update={"differences": ()})
         key = account_key(fund.account)
         kept = (
             one for one in fund.differences if not is_missing_detail(one) or (key, one.field) not in supplied

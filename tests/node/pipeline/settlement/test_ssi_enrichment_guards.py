@@ -19,8 +19,9 @@ from scenes.settlement.guard_cases import (
 )
 
 from canonical.conditions import Conditions
+from canonical.identifiers import FundAccount
 from canonical.message import Role
-from canonical.result import Difference
+from canonical.result import Difference, FundState, Status, TradeStatus
 from canonical.rules.tolerance import Code, Tolerance
 from canonical.settlement.annotations import Annotation, AnnotationKind
 from canonical.settlement.disclosed_ssis import DisclosedSsi, name_fund
@@ -413,6 +414,22 @@ def test_a_missing_detail_is_a_trades_own_problem(facts, field, values, served, 
     funds = tuple(replace(fund, differences=(report(field, *values),)) for fund in case.result.funds)
     result = case.result.model_copy(update={"funds": funds})
     assert bool(list(list_failing_differences(case.store, result, served))) is is_listed
+
+
+@rows(
+    "status, fund_status, is_listed",
+    {
+        "a fund that an amendment has removed": (TradeStatus.MATCH_AGREED, Status.UNMATCHED, False),
+        "an agreed fund": (TradeStatus.MATCH_AGREED, Status.MATCHED, True),
+        "a fund that awaits its counterpart": (TradeStatus.PENDING, Status.UNMATCHED, True),
+    },
+)
+def test_only_a_fund_that_will_settle_needs_details(status, fund_status, is_listed):
+    case, missing = given("no_broker_details"), (report("broker_agent", "", ""),)
+    further = FundState(account=FundAccount(code="F2"), status=fund_status, differences=missing)
+    funds = (*(replace(fund, differences=()) for fund in case.result.funds), further)
+    result = case.result.model_copy(update={"status": status, "funds": funds})
+    assert bool(list(list_failing_differences(case.store, result))) is is_listed
 
 
 @rows(
