@@ -77,6 +77,20 @@ async def test_cancelling_a_funds_correction_cancels_the_fund(
         assert desks.statuses() == ["CANA" if cancelled == "D1 D2" else "MAGR"]
 
 
+async def test_a_bare_consent_reopens_the_trade_until_the_broker_cancels_its_fund(tmp_path):
+    """The block keeps its quantity, since matching/8 counts the cancelled correction as a reallocation."""
+    async with open_desks(tmp_path) as desks:
+        await agree(desks)
+        await desks.send(INVESTOR, "MT514", write_change("RD2", REPLACE, "AD2"))
+        await desks.send(INVESTOR, "MT514", write_change("XD2", CANCEL, "RD2"))
+        await desks.accept(BROKER, "P", "", "XD2")
+        assert desks.statuses() == ["PEND"]
+        assert list_cancelled(desks) == [[NETS["D1"], NETS["D2"]]] * 2
+        assert desks.queue(INVESTOR)
+        await desks.state(BROKER, "AK", "ZD2", block=AGREED, fund="D2", action=CANCEL, earlier="CD2")
+        assert desks.statuses() == ["MAGR"]
+
+
 async def test_the_agreed_figures_sent_again_keep_the_fund(tmp_path):
     async with open_desks(tmp_path) as desks:
         await agree(desks)
