@@ -108,7 +108,7 @@ RELEASE_PARTS = {
         "node/web/page/test_reports.py",
     ),
     "onboarding advice": (
-        "matrix/test_rehearsed_styles.py::test_only_a_missing_step_is_an_obstacle",
+        "matrix/test_rehearsed_styles.py",
         "node/cli/test_client_rehearsal.py",
         "node/cli/test_swift_rehearsal.py",
         "node/cli/test_client_command.py",
