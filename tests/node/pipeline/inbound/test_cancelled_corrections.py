@@ -1,10 +1,10 @@
-"""An asset manager corrects single funds of an agreed MT514 block, and then cancels those corrections."""
+"""An asset manager corrects an agreed block, or single funds of it, and then cancels those corrections."""
 
 import re
 from dataclasses import replace
 
 import pytest
-from desk_messages import CANCEL, REPLACE
+from desk_messages import CANCEL, NEW, REPLACE
 from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
 from scenes.nodes.network_setup import BROKER, INVESTOR
 
@@ -107,3 +107,33 @@ async def test_cancelling_a_cancellation_only_withdraws_it(tmp_path):
         await desks.send(INVESTOR, "MT514", write_change("WD2", CANCEL, "XD2", AGREED))
         assert desks.statuses() == ["MAGR"]
         assert list_cancelled(desks) == [[], []]
+
+
+async def test_cancelling_a_rebooking_leaves_the_funds_cancellation_to_be_answered(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        await agree(desks)
+        await desks.send(INVESTOR, "MT514", write_change("XD2", CANCEL, "AD2", AGREED))
+        await desks.send(INVESTOR, "MT514", write_change("ND2", NEW, ""))
+        received = await desks.send(INVESTOR, "MT514", write_change("YD2", CANCEL, "ND2"))
+        assert set(re.findall(r"by (\w+): consent or reject", received["broker-desk-fix"])) == {"XD2"}
+        assert list_cancelled(desks) == [[], []]
+
+        await desks.state(BROKER, "AK", "ZD2", block=AGREED, fund="D2", action=CANCEL, earlier="CD2")
+        assert desks.statuses() == ["MAGR"]
+        assert list_cancelled(desks) == [[NETS["D2"]]] * 2
+
+
+async def test_cancelling_the_correction_of_a_whole_block_cancels_the_trade(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "J", "A1", block=AGREED)
+        for fund in AGREED.funds:
+            await desks.state(BROKER, "AK", f"C{fund}", block=AGREED, fund=fund, allocation="A1")
+            await desks.accept(INVESTOR, "AU", f"Y{fund}", f"C{fund}")
+        assert desks.statuses() == ["MAGR"]
+        await desks.state(INVESTOR, "J", "R1", block=CORRECTED, action=REPLACE, earlier="A1")
+        await desks.state(INVESTOR, "J", "X1", block=CORRECTED, action=CANCEL, earlier="R1")
+        assert desks.statuses() == ["CREQ"]
+
+        await desks.accept(BROKER, "P", "", "X1")
+        assert desks.statuses() == ["CANA"]
+        assert list_cancelled(desks) == [[NETS["D1"], NETS["D2"]]] * 2
