@@ -94,6 +94,7 @@ RELEASE_PARTS = {
         "week/test_october.py",
         "week/test_september.py",
         "week/test_week.py::test_without_terms_*",
+        "week/test_year_end.py",
     ),
     "the whole matrix": (
         "matrix/test_matrix.py::test_every_triple",
