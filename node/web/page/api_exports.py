@@ -35,6 +35,7 @@ async def export_for_api(
             search = SearchQuery(traded=traded, settles=query.settlement_date)
             response = await export_funds(sources, rights, search, get_translator("en"), "funds.csv")
         assert response.events is not None, "exports are streamed"
+        sources.close_idle()  # the stream may never start: after HEAD, or if the client has too many streams
         return replace(response, events=_close_after(response.events, stack.pop_all()))
 
 

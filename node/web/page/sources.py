@@ -85,11 +85,18 @@ class PageData:
         self._desks: list[_QueryResources] = []
         self._kept: dict[Hashable, _CachedResult] = {}
         self._took = deque([0.0], LOOKS)
+        self._is_closed = False
 
     def close(self) -> None:
-        """Close the index connections, once no query runs any more."""
-        while self._desks:
-            self._desks.pop().index.close()
+        """Close the index connections. A query that still runs in its thread closes its own when it ends."""
+        self._is_closed = True
+        self.close_idle()
+
+    def close_idle(self) -> None:
+        """Close the index connections that no query uses. The next query opens a new one."""
+        with suppress(IndexError):
+            while True:
+                self._desks.pop().index.close()
 
     async def refresh_while_indexing(self) -> None:
         """Make open pages refresh while the index is being built, which the store does not show."""
@@ -196,6 +203,8 @@ class PageData:
             desk.index.close()
             raise
         self._desks.append(desk)
+        if self._is_closed:
+            self.close_idle()
 
 
 def pause_after(took: float) -> float:

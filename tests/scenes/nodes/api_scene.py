@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import threading
 import time
 import tomllib
 from collections.abc import Callable
@@ -101,10 +102,13 @@ class ApiClient:
         return self.wait_for_answer(lambda content: content.get("status") == status)
 
 
-@cache
+_build_openapi_once, _building = cache(build_openapi), threading.Lock()
+
+
 def published() -> dict[str, Any]:
     """The OpenAPI document."""
-    return build_openapi()
+    with _building:  # it parses sources, and `ast.parse` of early Python 3.11 fails in two threads at once
+        return _build_openapi_once()
 
 
 def assert_as_published(method: str, path: str, reply: Reply) -> None:

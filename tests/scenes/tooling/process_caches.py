@@ -9,13 +9,15 @@ import tomllib
 from copy import deepcopy
 from functools import cache, lru_cache
 
+from hypothesis.internal.entropy import deterministic_PRNG
+
 from node.consortium.setup import market_clocks
 
 LONG_TEXT = 2_000  # characters; shorter files are mostly one test's own
 
 
 def begin() -> None:
-    """Cache the markets' clock changes and the tables of long TOML texts."""
+    """Cache the markets' clock changes and the tables of long TOML texts, and prepare Hypothesis."""
     find_changes, parse = market_clocks._changes, tomllib.loads
     parse_once = lru_cache(maxsize=512)(parse)
 
@@ -29,6 +31,10 @@ def begin() -> None:
 
     market_clocks._changes = cache(lambda zone, year: tuple(find_changes(zone, year)))
     tomllib.loads = parse_toml
+    # On first use, Hypothesis asks the collector who holds its random generator, and warns if nobody does.
+    # On Python 3.14, `freeze_heap` would hide the holder.
+    with deterministic_PRNG():
+        pass
 
 
 def freeze_heap() -> None:

@@ -40,6 +40,7 @@ class VirtualTime:
         loop._selector.select = partial(self._select, loop._selector.select)
         loop.run_in_executor = partial(self._run_in_executor, loop.run_in_executor)
         loop.subprocess_exec = partial(self._start_child, loop.subprocess_exec)
+        loop.shutdown_default_executor = partial(self._join_threads, loop.shutdown_default_executor)
 
     def seconds(self) -> float:
         """Return the loop's time."""
@@ -94,6 +95,15 @@ class VirtualTime:
         transport, protocol = await start(*values, **named)
         self._children.append(transport)
         return transport, protocol
+
+    async def _join_threads(self, join, *values, **named):
+        """Wait for the executor's threads in real time: newer Pythons limit that wait by a loop timer."""
+        joined = self._loop.create_future()
+        self._threads.append(joined)
+        try:
+            await join(*values, **named)
+        finally:
+            joined.set_result(None)
 
 
 def begin() -> None:
