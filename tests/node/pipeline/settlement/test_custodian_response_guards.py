@@ -1,11 +1,15 @@
 """Custodians' answers, users' reports in their place, and the status that follows, clause by clause."""
 
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
+from types import SimpleNamespace
 
+import pytest
 from scenes.nodes.network_setup import INVESTOR, RIVAL, network
 from scenes.settlement.guard_cases import (
+    ELSEWHERE,
     HERE,
     HOLDS,
     SECRET,
@@ -26,13 +30,16 @@ from canonical.settlement.instruction import QuantityType
 from canonical.settlement.markers import Marker, has_marker, with_status
 from canonical.settlement.reconciliation import ConfirmedDetails
 from canonical.trade import Side
+from node.consortium.encryption.cipher import BadCiphertextError, encrypt_entry
 from node.consortium.setup.page_settings import Act
+from node.core.ledger.entry import EntryKind
 from node.core.store import instruction_table
 from node.core.store.store import save_setting
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.clients.network_reports import ParsedNetworkReport
 from node.pipeline.history.agreed_trades import load_agreed
+from node.pipeline.publishing.answer_pack import pack_answers
 from node.pipeline.settlement.contradictions import Contradiction, mark_contradicted
 from node.pipeline.settlement.custodian_responses import (
     CustodianResponseHandler,
@@ -113,6 +120,27 @@ def test_an_answer_changes_only_its_firms_instruction(facts, firm):
     case = given(f"due {facts}")
     apply(case, case.build_answer("matched"), firm)
     assert case.describe() == "new due"
+
+
+@rows(
+    "sender, has_key, count, is_refused",
+    {
+        "the firm's provider": (HERE, True, 2, False),
+        "a provider that has the key but does not act for the firm": (ELSEWHERE, True, 0, True),
+        "the counterparty's provider": ("sp1", True, 0, True),
+        "this node lacks the key": (ELSEWHERE, False, 0, False),
+    },
+)
+def test_a_pack_of_answers_counts_only_from_a_provider_of_the_firm(sender, has_key, count, is_refused):
+    case = given("sent")
+    secrets = SimpleNamespace(find=lambda *_: SECRET if has_key else None)
+    handler = CustodianResponseHandler(case.state, secrets, case.instructor, case.deliveries)
+    notes = (CustodianResponseNote(answer=case.build_answer(name)) for name in ("matched", "settled"))
+    pack = encrypt_entry(SECRET, sender, pack_answers([*map(canonical_bytes, notes)]), EntryKind.ANSWER_PACK)
+    with pytest.raises(BadCiphertextError, match="does not act for") if is_refused else nullcontext():
+        for apply_answer in handler.open_pack(case.store, next(case.positions), sender, pack):
+            apply_answer()
+    assert len(case.record.answers) == count
 
 
 @rows(
