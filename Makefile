@@ -4,7 +4,7 @@
 
 help:
 	@echo "make demo              confirm a day's trades between three local providers"
-	@echo "make test              run the quick tests (one folder: scripts/test inbound)"
+	@echo "make test              run three minutes of tests (one folder: scripts/test inbound)"
 	@echo "make test-all          run every test; after an interruption, it resumes"
 	@echo "make check             check lint, formatting, types and source style"
 	@echo "make docs              build the manual as HTML with search, in build/docs/html"
@@ -25,7 +25,7 @@ demo: bootstrap
 	@PYTHONDONTWRITEBYTECODE= .venv/bin/yakujo demo --blocks 20 --days 0 --seed 10 --keep build/demo
 
 test: bootstrap
-	@scripts/test -m quick --numprocesses logical
+	@scripts/test --select make-test
 
 test-all: bootstrap
 	@scripts/test --resume

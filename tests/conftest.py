@@ -15,6 +15,7 @@ from hypothesis import HealthCheck, settings
 from scenes.tooling import (
     fixed_date,
     fork_server,
+    gate_run,
     optional_programs,
     process_caches,
     run_report,
@@ -60,7 +61,9 @@ if not SEARCH:
     )
 
 
-pytest_addoption = run_report.add_options
+def pytest_addoption(parser: pytest.Parser) -> None:
+    run_report.add_options(parser)
+    gate_run.add_options(parser)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -68,7 +71,7 @@ def pytest_configure(config: pytest.Config) -> None:
     """Fix the seed of the test order, of `random` and of the workers' set order, unless this is a search."""
     for name, meaning in tiers.MARKERS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
-    config.pluginmanager.register(run_report.RunReport(config))
+    gate_run.register_plugins(config)
     if hasattr(config, "workerinput"):
         os.environ.pop("PYTHONHASHSEED", None)  # processes that tests start must agree with any hash seed
     elif not SEARCH:

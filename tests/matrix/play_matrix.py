@@ -29,7 +29,7 @@ The verdict describes the custodians and the work queues on the next morning:
   sides.
 - any with `-silent`: No queue shows the fault.
 
-The gate plays a seeded part, and `make test-all` every triple of values. The
+Each gate plays a seeded part, and `make test-all` every triple of values. The
 last three verdicts always fail the test. A `queued` or `missing` cell must be
 in known_cells.toml, and a listed cell that holds must be removed.
 `--write-known` does both for the played cells, or for saved outcomes with

@@ -4,22 +4,11 @@ import tomllib
 from dataclasses import replace
 
 import pytest
-from matrix_firms import list_pairs
-from matrix_player import play_cells
-from matrix_report import KNOWN_FILE, Outcome, format_report, list_surprises, list_unsafe, write_known
+from matrix_check import check_cells
+from matrix_report import KNOWN_FILE, Outcome, list_surprises, list_unsafe, write_known
 from matrix_styles import choose_few, list_added, list_shared, parse_cell
 
-# Each firm's set-up takes as long as twenty cells, so the gate has two providers for only some firms.
-FIRMS_OF_TWO_PROVIDERS = {"fixb", "isfb", "fixm", "mtm"}
 REBOOKED_AFTER_CONSENT = parse_cell("515-fund/514+517/one/price/rebook/rebook+ack/mixed")
-
-
-def check_cells(cells):
-    outcomes = [one for wave in play_cells(cells) for one in wave]
-    print(f"\n{format_report(outcomes)}")
-    assert sorted(one.cell for one in outcomes) == sorted(map(str, cells))
-    assert list_unsafe(outcomes) == []
-    assert list_surprises(outcomes) == []
 
 
 @pytest.mark.scene
@@ -27,20 +16,6 @@ def check_cells(cells):
 def test_a_seeded_part_at_one_provider():
     cells = choose_few([one for one in (*list_shared(), *list_added()) if one.providers == "1p"], 80)
     check_cells([*cells, REBOOKED_AFTER_CONSENT])
-
-
-@pytest.mark.scene
-@pytest.mark.timeout(900)
-def test_a_seeded_part_at_two_providers():
-    cells = (one for one in list_added() if one.providers == "2p")
-    check_cells(choose_few([one for one in cells if set(*list_pairs([one])) <= FIRMS_OF_TWO_PROVIDERS], 20))
-
-
-@pytest.mark.scene
-@pytest.mark.timeout(3600)
-@pytest.mark.parametrize("list_cells", [list_shared, list_added], ids=["shared", "added"])
-def test_every_triple(list_cells):
-    check_cells(list_cells())
 
 
 def test_each_known_group_says_why_it_needs_a_person():

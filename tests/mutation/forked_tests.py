@@ -30,7 +30,7 @@ class ForkResult(NamedTuple):
 def run_forked(
     session: pytest.Session, file: str, variables: dict[str, str], tests: dict[str, float] | None = None
 ) -> list[ForkResult]:
-    """Run a file's tests of the gate; or the given ones, quickest first, until one does not pass.
+    """Run a file's quick and long tests; or the given ones, quickest first, until one does not pass.
 
     tests: their seconds without a mutant, by their ids.
     """

@@ -1,11 +1,10 @@
-"""The record of a mutant, the file that keeps a run's results, and the list of the code to mutate."""
+"""The record of a mutant, and the file that keeps a run's results."""
 
 import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-MONEY_AND_ACCESS = Path(__file__).with_name("money_and_access.txt")
 
 
 @dataclass
@@ -37,12 +36,6 @@ def save_results(path: Path, mutants: list[Mutant]) -> None:
 def load_results(path: Path) -> list[Mutant]:
     """Read the mutants of an earlier run."""
     return [Mutant(**fields) for fields in json.loads(path.read_text(encoding="utf-8"))]
-
-
-def list_money_and_access() -> list[str]:
-    """Return the files and folders that are mutated by default."""
-    lines = MONEY_AND_ACCESS.read_text(encoding="utf-8").splitlines()
-    return [line for line in lines if line and not line.startswith("#")]
 
 
 def list_files(names: list[str], pattern: str) -> list[str]:

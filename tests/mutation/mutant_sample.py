@@ -92,9 +92,15 @@ def list_mutants(path: str) -> Iterator[Mutant]:
     for node in ast_nodes(get_ast((ROOT / path).read_text(encoding="utf-8"))):
         for name, operator in OPERATORS.items():
             for (line, _), _ in operator.mutation_positions(node):
-                if function := find_function(node):
+                is_invalid = name == "AddNot" and _tests_assignment(node)
+                if not is_invalid and (function := find_function(node)):
                     yield Mutant(path, name, occurrences[name], line, function)
                 occurrences[name] += 1
+
+
+def _tests_assignment(node) -> bool:
+    """Return whether a statement's condition is a bare `x := y`, before which `not` does not compile."""
+    return any(child.type == "namedexpr_test" for child in node.children)
 
 
 def find_function(node) -> str | None:

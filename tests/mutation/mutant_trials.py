@@ -18,7 +18,8 @@ import pytest
 from forked_tests import FAILED, PASSED, ForkResult, run_forked
 from mutant_records import ROOT, Mutant, load_results, save_results
 from mutant_switch import ACTIVE, REACH_LOG
-from nearest_tests import estimate_chance, estimate_seconds
+from scenes.tooling.durations import read_durations
+from scenes.tooling.nearest_tests import estimate_chance, rate_file
 
 
 class TrialScheduler:
@@ -28,6 +29,8 @@ class TrialScheduler:
         self._results = results
         self._seconds = 60 * minutes
         self._mutants = load_results(results)
+        self._texts = {file: (ROOT / file).read_text(encoding="utf-8") for file in files}
+        self._durations = read_durations()
         self._untried: dict[str, list[int]] = {file: [] for file in files}
         for number, mutant in enumerate(self._mutants):
             for file in set(files).difference(mutant.survived, mutant.missed_by):
@@ -53,8 +56,9 @@ class TrialScheduler:
 
     def _rate_file(self, file: str) -> float:
         mutants = (self._mutants[number] for number in self._untried[file])
-        catches = sum(estimate_chance(mutant.path, file) for mutant in mutants if not mutant.caught_by)
-        return catches / estimate_seconds(file) ** 0.5  # a longer file also tests more
+        paths = (mutant.path for mutant in mutants if not mutant.caught_by)
+        catches = sum(estimate_chance(path, file, self._texts[file]) for path in paths)
+        return rate_file(catches, sum(self._durations.get(file, {}).values()))
 
 
 class FileTrial:
@@ -133,6 +137,6 @@ def _import_helpers(file: str) -> None:
 if __name__ == "__main__":
     scheduler = TrialScheduler(Path(sys.argv[1]), float(sys.argv[2]), sys.argv[3:])
     options = ["-qqq", "--no-summary", "--assert=plain", "--tb=native", "-p", "no:cacheprovider"]
-    options += ["-m", "quick or gate", f"--basetemp={ROOT.parent / 'tmp'}"]
+    options += ["-m", "quick or long", f"--basetemp={ROOT.parent / 'tmp'}"]
     status = pytest.main(options, plugins=[scheduler])
     sys.exit(0 if status == pytest.ExitCode.NO_TESTS_COLLECTED else status)

@@ -9,7 +9,7 @@ A mutant changes one comparison, sign, condition or loop with an operator of
 Cosmic Ray, drops one clause, or swaps any/all or min/max. Only the bodies of
 functions change: no constant, table, annotation, assertion or text.
 
-Only the gate's tests count, so none that starts a browser. The nearest and
+Browsers, outside peers and most drills do not count. The nearest and
 quickest files go first. Each runs once unmutated, and a test that fails there
 is left out. The mutants then meet the tests that reach them, together; one is
 caught once a test fails with it alone. All runs have the same source, so no
@@ -37,8 +37,9 @@ from collections import Counter, defaultdict
 from pathlib import Path
 
 import mutant_switch
-from mutant_records import ROOT, Mutant, list_files, list_money_and_access, load_results, save_results
+from mutant_records import ROOT, Mutant, list_files, load_results, save_results
 from mutant_sample import apply_mutant, draw_sample
+from scenes.tooling.gate_plan import list_money_and_access
 
 
 def main() -> int:
@@ -105,7 +106,7 @@ def make_copy(copy: Path, mutants: list[Mutant]) -> None:
 
 def run_trials(copy: Path, arguments: list[str]) -> None:
     """Run the tests in a process that imports the copy. After Ctrl-C, the results so far remain."""
-    environment = os.environ | {"PYTHONPATH": str(copy), "PYTHONHASHSEED": "1"}
+    environment = os.environ | {"PYTHONPATH": f"{copy}:{copy / 'tests'}", "PYTHONHASHSEED": "1"}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     command = [sys.executable, "-u", "tests/mutation/mutant_trials.py", *arguments]
     with subprocess.Popen(command, cwd=copy, env=environment) as process:

@@ -1,8 +1,9 @@
 """The parts of scripts/mutate that need no Cosmic Ray."""
 
 import pytest
-from mutant_records import list_files, list_money_and_access
+from mutant_records import list_files
 from mutant_switch import ACTIVE, REACH_LOG, add_switches
+from scenes.tooling.gate_plan import list_money_and_access
 
 SOURCE = """
 def add(numbers):

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-COPIED = (".gitignore", "tests/scenes/tooling/tiers.py", "tests/scenes/tooling/run_report.py")
+COPIED = (".gitignore", *(f"tests/scenes/tooling/{one}.py" for one in ("durations", "tiers", "run_report")))
 CONFTEST = """
 import pytest
 from scenes.tooling import run_report, tiers
@@ -37,6 +37,7 @@ def test_case(case, tmp_path):
         os._exit(1)
     assert name != os.environ["FAILING"]
 """
+LONG_TEST = "\n@pytest.mark.heavy\ndef test_long(): ...\n"
 EVERY_TEST = "b1 b2 c1 c2 a1 a2"
 
 
@@ -49,7 +50,7 @@ def checkout(tmp_path):
     (tmp_path / "tests/conftest.py").write_text(CONFTEST)
     for name in "abc":
         (tmp_path / f"tests/test_{name}.py").write_text(TESTS)
-    (tmp_path / "tests/durations.txt").write_text("#\n900 7 tests/test_b.py\n500 0 tests/test_c.py\n")
+    (tmp_path / "tests/durations.txt").write_text("#\n900 7 - tests/test_b.py\n500 - - tests/test_c.py\n")
     subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
     return tmp_path
 
@@ -62,7 +63,7 @@ def run(checkout, *arguments, failing="", crashing=""):
     variables = {"PATH": os.environ["PATH"], "PYTHONPATH": str(checkout / "tests")}
     variables |= {"FAILING": failing, "CRASHING": crashing}
     done = subprocess.run(command, cwd=checkout, env=variables, capture_output=True, text=True, check=False)
-    return done.returncode, " ".join((checkout / "build/ran").read_text().split()), done.stdout
+    return done.returncode, " ".join((checkout / "build/ran").read_text().split()), done.stdout + done.stderr
 
 
 def test_a_failure_shows_its_log_and_the_command_that_repeats_it(checkout):
@@ -86,14 +87,39 @@ def test_results_of_another_selection_or_of_other_code_do_not_count(checkout):
     assert run(checkout, "--resume")[:2] == (0, EVERY_TEST)
 
 
+def read_records(checkout):
+    rows = (line.split() for line in (checkout / "tests/durations.txt").read_text().splitlines()[1:])
+    return {Path(file).stem: cells for *cells, file in rows}
+
+
 def test_recording_replaces_only_the_durations_that_were_measured(checkout):
-    assert run(checkout, "--record-durations", "tests/test_b.py")[0] == 0
-    measured, kept = (
-        line.split() for line in (checkout / "tests/durations.txt").read_text().splitlines()[1:]
-    )
-    assert measured[0] != "900"
-    assert measured[1:] == ["7", "tests/test_b.py"]
-    assert kept == ["500", "0", "tests/test_c.py"]
+    (checkout / "tests/test_b.py").write_text(TESTS + LONG_TEST)
+    assert run(checkout, "--record-durations", "tests/test_b.py", "-m", "quick")[0] == 0
+    records = read_records(checkout)
+    assert float(records["test_b"].pop(0)) < 900
+    assert records == {"test_b": ["7.0", "-"], "test_c": ["500.0", "-", "-"]}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "failing"),
+    [(["-k", "test_case[2]"], ""), (["tests/test_c.py::test_case[2]"], ""), (["tests/test_c.py"], "c1")],
+    ids=["some cases", "one test", "a failure"],
+)
+def test_a_part_of_a_file_is_not_recorded_as_its_time(checkout, arguments, failing):
+    run(checkout, "--record-durations", *arguments, failing=failing)
+    assert read_records(checkout)["test_c"] == ["500.0", "-", "-"]
+
+
+def test_a_long_test_needs_a_recorded_time_and_a_new_quick_file_does_not(checkout):
+    check = ("--collect-only", "--check-durations")
+    assert run(checkout, *check)[0] == 0
+    for name in "abc":  # without a record; with one; with that of its quick tests only
+        (checkout / f"tests/test_{name}.py").write_text(TESTS + LONG_TEST)
+    code, _, output = run(checkout, *check)
+    command = output.strip().splitlines()[-1]
+    assert (code, command) == (4, "scripts/test --record-durations tests/test_a.py tests/test_c.py")
+    assert run(checkout, *command.split()[1:])[0] == 0
+    assert run(checkout, *check)[0] == 0
 
 
 def test_recording_does_not_make_a_resumed_run_start_again(checkout):

@@ -1,33 +1,43 @@
-"""The lists that divide the tests are current, and keep the tests of money in the gate."""
+"""The lists of tiers.py are current, and only browsers, drills and outside peers wait for a near change."""
 
-import re
 from pathlib import Path
 
 import pytest
-from scenes.tooling.tiers import GATE_PARTS, MONEY, RELEASE_PARTS, choose_part, matches
+from scenes.tooling.tiers import NEAR_ONLY_TESTS, REAL_DATE, ROTATING_DRILLS, choose_kind, matches
 
 TESTS = Path(__file__).parents[1]
 FILES = sorted(str(path.relative_to(TESTS)) for path in TESTS.rglob("test_*.py"))
 
 
 def test_every_pattern_names_a_test():
-    """Otherwise a renamed test could leave the gate unnoticed."""
-    for patterns in (GATE_PARTS | RELEASE_PARTS).values():
+    for patterns in (*NEAR_ONLY_TESTS.values(), *REAL_DATE.values(), ROTATING_DRILLS):
         for pattern in patterns:
             place, _, test = pattern.partition("::")
             found = [file for file in FILES if matches(file, place)]
             assert found, pattern
-            assert all(word in (TESTS / found[0]).read_text() for word in re.findall(r"[\w.]+", test)), (
-                pattern
-            )
+            assert test.rstrip("*") in (TESTS / found[0]).read_text(), pattern
 
 
-@pytest.mark.parametrize("folder", ["canonical", "generative", "node/pipeline", "node/operations/recovery"])
-def test_no_file_about_money_waits_for_a_release(folder):
-    parts = {choose_part(f"{file}::test", {"scene"}) for file in FILES if file.startswith(folder)}
-    assert MONEY in parts
-    assert not parts & RELEASE_PARTS.keys()
-
-
-def test_an_unlisted_file_is_in_the_gate():
-    assert choose_part("whole/test_unlisted.py::test[a/test_fix_many.py]", {"process"}) == MONEY
+@pytest.mark.parametrize(
+    ("file", "markers", "kind"),
+    [
+        ("canonical/test_unlisted.py", "", "quick"),
+        ("canonical/test_unlisted.py", "scene smoke", "quick"),
+        ("canonical/test_unlisted.py", "heavy", "long"),
+        ("whole/test_unlisted.py", "process", "long"),
+        ("whole/test_firm_move.py", "process", "long"),
+        ("whole/test_firm_move_fix.py", "process", "long"),
+        ("whole/test_standby_hosts.py", "process", "long"),
+        ("whole/test_host_loss.py", "process", "long"),
+        ("whole/test_rolling_upgrade.py", "process", "long"),
+        ("whole/test_drill_upgrade.py", "process", "long"),
+        ("whole/test_drill_failover.py", "process", "long"),
+        ("whole/test_drill_kills.py", "process", "near_only"),
+        ("adapters/links/test_amqp_link.py", "process", "near_only"),
+        ("node/web/page/test_unlisted.py", "scene browser smoke", "near_only"),
+        ("whole/test_unlisted.py", "process release", "release"),
+        ("style/test_tidy.py", "smoke", "style"),
+    ],
+)
+def test_kind(file, markers, kind):
+    assert choose_kind(f"{file}::test[a/test_fix_many.py]", set(markers.split())) == kind

@@ -34,6 +34,7 @@ pytestmark = [
         not (find_program("buildah") and find_program("debootstrap", "/usr/sbin") and os.geteuid() == 0),
         reason="it needs buildah, debootstrap and root",
     ),
+    pytest.mark.release,
     pytest.mark.timeout(1800),
 ]
 

@@ -1,4 +1,4 @@
-"""A test that the gate selects fails for each planted fault.
+"""With a planted fault's file as the change, a developer's gate runs a test that fails, whatever rotates.
 
 For the faults in reverted_fixes.py, see test_network_simulation.py.
 """
@@ -10,6 +10,9 @@ import sys
 import pytest
 from compare_commits import PRODUCT, ROOT
 from planted_faults import FAULTS, plant
+from scenes.tooling.durations import read_durations
+from scenes.tooling.gate_plan import describe_change, read_test_files
+from scenes.tooling.selection import CORE, DEVELOPER_MINUTES, MAKE_TEST, NEAR, choose_tests
 
 EDITS = {name: edit for name, (edit, _, _) in FAULTS.items()}
 EDITS["a migration drops a row"] = (
@@ -28,15 +31,19 @@ FOUND_BY = {
 
 @pytest.mark.parametrize("name", EDITS)
 def test_the_gate_fails(name, tmp_path):
+    file, edited = f"tests/node/{FOUND_BY[name]}", EDITS[name][0]
+    jobs = choose_tests(read_test_files(), read_durations(), [describe_change(edited)], "", DEVELOPER_MINUTES)
+    certain = [job for job in jobs if job.file == file and job.step in (MAKE_TEST, CORE, NEAR)]
+    assert certain
+    kinds = " or ".join(kind for job in certain for kind in job.kinds)
     for folder in (*PRODUCT, "docs", "scripts", "tests"):
         shutil.copytree(ROOT / folder, tmp_path / folder)
     shutil.copy(ROOT / "pyproject.toml", tmp_path)
 
     def run(*arguments):
-        command = [sys.executable, "-m", "pytest", "-x", "-m", "quick or gate", *arguments]
+        command = [sys.executable, "-m", "pytest", "-x", "-m", kinds, *arguments]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
 
-    file, edited = f"tests/node/{FOUND_BY[name]}", EDITS[name][0]
     plant(tmp_path, *EDITS[name])
     faulty = run(file)
     assert faulty.returncode == pytest.ExitCode.TESTS_FAILED, faulty.stdout

@@ -1,12 +1,7 @@
-"""A founder loses its host under traffic, and its operator types what `yakujo node recover` prints.
+"""A founder loses its host under traffic, and its operator types what `yakujo node recover` prints."""
 
-YAKUJO_HOST_LOSSES sets how often it does so, alone and as one of three.
-"""
-
-import os
 import re
 import shutil
-import subprocess
 import threading
 import time
 from collections.abc import Iterator
@@ -15,14 +10,13 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from consortium import MANAGER, done, level
+from consortium import done, level
 from growing_network import FIRST_TRADE, MEMBERS
+from host_losses import LOSSES, print_counts, take_over
 from recoverable_founder import FixFounder, Founder
-from scenes.nodes.running_node import YAKUJO, CommandResult, as_data, until, yakujo
+from scenes.nodes.running_node import CommandResult, until, yakujo
 
 from adapters.links.fix.handover import STORED_SECONDS_MAX, UNDER_WAY_MAX
-
-LOSSES = int(os.environ.get("YAKUJO_HOST_LOSSES", "2"))
 
 pytestmark = pytest.mark.timeout(600 + 120 * LOSSES)
 
@@ -31,33 +25,6 @@ pytestmark = pytest.mark.timeout(600 + 120 * LOSSES)
 def stack() -> Iterator[ExitStack]:
     with ExitStack() as found:
         yield found
-
-
-def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: ExitStack):
-    network, random = FixFounder(tmp_path, stack, has_mirror=True), Random(1)
-    rehearsal = yakujo("recover", tmp_path / "second", *network.recovery()[2:])
-    assert (rehearsal.returncode, "the old node is still running" in rehearsal.stderr) == (2, True)
-    shutil.copytree(tmp_path / "backups", tmp_path / "first backups")
-    for number in range(LOSSES):
-        done("page", "add", f"leaver{number}", network.node, "--full-name", "A B", "--institution", MANAGER)
-        done("reload", network.node)
-        traffic = threading.Thread(target=network.send, args=(40, 0.1))
-        traffic.start()
-        time.sleep(2.5)
-        done("page", "remove", f"leaver{number}", network.node)
-        time.sleep(random.uniform(0, 1))
-        network.lose_host()
-        traffic.join()
-        shutil.rmtree(tmp_path / "backups")  # always from the first backup
-        shutil.copytree(tmp_path / "first backups", tmp_path / "backups")
-        if number % 2:
-            interrupt_recovery(
-                network, ("network.toml", "data/from-backup.json", "generation.toml")[number % 3]
-            )
-        take_over(network)
-        removed = {one["name"] for one in as_data("page", "people", network.node) if one["is_removed"]}
-        assert removed == {f"leaver{one}" for one in range(number + 1)}
-    print_counts(network)
 
 
 def test_one_of_three_loses_nothing(tmp_path: Path, stack: ExitStack):
@@ -86,28 +53,6 @@ def test_clients_resume_by_themselves_after_the_mirror_was_away(tmp_path: Path, 
     (tmp_path / "away").rename(tmp_path / "mirror")
     network.check_each_is_instructed_once()
     network.check_each_is_rejected_once()
-
-
-def take_over(network: FixFounder) -> None:
-    result = network.recover()
-    assert result.returncode == 0, result
-    network.resume("sp1")
-    network.check_each_is_instructed_once()
-    network.check_each_is_rejected_once()
-    assert not {"alarm_quarantine", "alarm_replayed", "finding_possible_loss"} & network.findings()
-
-
-def print_counts(network: FixFounder) -> None:
-    every, distinct = len(network.list_instructions()), len(network.list_expected())
-    print(f"{LOSSES} losses, {distinct} instructions, {every - distinct} marked repeats")
-
-
-def interrupt_recovery(network: Founder, file: str) -> None:
-    """kill -9 of the command once it has written this file."""
-    with subprocess.Popen([YAKUJO, *network.recovery()], stdin=subprocess.DEVNULL) as command:
-        while command.poll() is None and not (network.node / file).exists():
-            time.sleep(0.002)
-        command.kill()
 
 
 def test_a_founder_without_a_mirror_recovers_at_each_size(tmp_path: Path, stack: ExitStack):

@@ -17,30 +17,11 @@ from reverted_fixes import REVERTED_FIXES
 from scenes.nodes.memory_ledger import Faults
 from simulated_members import ALL_FAULTS, MEMBER_FAULTS
 from simulation import simulate
-from simulation_faults import FAULTS
 from simulation_plan import LONE, SimulationPlan, draw_plan
 from simulation_story import LINES_MAX
 from store_invariants import KEEPING_ROWS
 
-from canonical.contracts import NEWEST
-
 SCRIPT = Path(__file__).parents[2] / "scripts" / "simulate"
-EVERY_FAULT = (
-    ("crash-on-send", "doubt", "clock-step", "reload", "backup"),
-    ("failback", "change-custodian", "custodian-away", "crash", "midnight", "change-ssi"),
-    ("archive", "lose-files", "restore", "partition", "takeover"),
-)
-
-
-def test_every_fault_in_one_run():
-    plan = SimulationPlan(2, EVERY_FAULT, NEWEST, topology=1, standby="sp2", unmarked="agent")
-    story = simulate(replace(plan, has_link_records=True))
-    assert story.finding is None, story.format()
-    assert set(story.faults) == set(FAULTS)
-    assert story.traffic["instructions"] >= 10
-    assert story.traffic["banners beside a cancellation"]
-    assert story.traffic["banners beside a hold"]
-    assert story.traffic["doubts left to a person"]
 
 
 def test_a_lone_provider_grows_through_a_lost_ledger_a_full_disk_and_a_removal():

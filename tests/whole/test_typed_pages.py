@@ -6,10 +6,9 @@ from scenes.manual.manual_shell import check_pages
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
 @pytest.mark.timeout(600)  # each command is a process of its own
-@pytest.mark.parametrize("page", ["README.md", "docs/start/first-trade.md"])
-def test_page(page: str):
+def test_the_first_trade():
     """Write what is seen into it with `.venv/bin/python scripts/type_page.py --write` and the page."""
-    check_pages(page)
+    check_pages("docs/start/first-trade.md")
 
 
 @pytest.mark.timeout(1800)  # some sixty commands, and three nodes for each page

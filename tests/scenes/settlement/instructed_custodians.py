@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable
+from contextlib import closing
 
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
@@ -65,7 +66,8 @@ def list_sent_to(node: Node, name: str, pattern: str = r":23G:(\S+)") -> list[st
 def settled(node: Node) -> tuple[FundSettlementStatus, ...]:
     """How the funds settle, as the asset manager reads it."""
     [(trade,)] = node.rows("SELECT DISTINCT trade FROM instruction")
-    return list_settlement_statuses(node.reading(), INVESTOR, trade)
+    with closing(node.reading()) as connection:
+        return list_settlement_statuses(connection, INVESTOR, trade)
 
 
 async def agreed(scene: Scene, order: str) -> None:

@@ -1,1 +1,1 @@
-"""The test run's own tools: tiers, clocks, waits, the fork server and the source checks."""
+"""The test run's own tools: the gate's choice, clocks, waits, the fork server and the source checks."""

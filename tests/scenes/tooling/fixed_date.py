@@ -19,9 +19,9 @@ A test marked `real_date` runs on the machine's clock, and must pass on any date
 difference, the shipped markets of its new networks have no reminders, and the default scrub is due from
 midnight. `tiers.py` gives the marker to two groups of tests with processes:
 
-- those in its `REAL_DATE`: QuickFIX, TLS, GnuPG, the drills, and stores that an earlier release wrote on a
+- those in its `REAL_DATE`, such as QuickFIX, TLS, GnuPG, and stores that an earlier release wrote on a
   real date. List a new test with a FIX session there;
-- those that only `make test-all` runs.
+- the near-only ones: browsers, drills and outside peers.
 """
 
 import os

@@ -2,6 +2,7 @@
 
 import json
 import sqlite3
+from contextlib import closing
 from pathlib import Path
 from shutil import copyfile
 
@@ -109,7 +110,7 @@ def test_filters(node: Path, options: list[str], names: list[str], monkeypatch: 
 def test_an_answer_that_went_out_again_says_since_when_it_was_ready(node: Path):
     """Otherwise the client seems to have waited for it."""
     went_out = "UPDATE delivery SET delivered = queued + ? WHERE id = 'answer-1'"
-    with sqlite3.connect(node / "data" / STORE_FILE) as connection:
+    with closing(sqlite3.connect(node / "data" / STORE_FILE)) as connection, connection:
         connection.execute(went_out, (10 * MINUTE,))
     try:
         shown = run_fix_log(node, "--since", "2026-10-20T21:05")
@@ -119,7 +120,7 @@ def test_an_answer_that_went_out_again_says_since_when_it_was_ready(node: Path):
         )
         assert "ready since 2026-10-20 21:01:00)" in shown
     finally:
-        with sqlite3.connect(node / "data" / STORE_FILE) as connection:
+        with closing(sqlite3.connect(node / "data" / STORE_FILE)) as connection, connection:
             connection.execute(went_out, (0,))
 
 

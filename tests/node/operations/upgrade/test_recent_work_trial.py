@@ -46,7 +46,15 @@ def change_mapping(folder: Path, client: str, mapping: str, old: str, new: str) 
 
 
 @pytest.mark.parametrize(
-    "name", ["bad4ff1/node", "7470dd4/node", "c50d628/settlement", "99d0822/provider", "596df27/mandates"]
+    "name",
+    [
+        "bad4ff1/node",
+        "7470dd4/node",
+        "c50d628/settlement",
+        "99d0822/provider",
+        "596df27/mandates",
+        "e716302/conflicts",
+    ],
 )
 def test_ordinary_work_of_any_release_gets_no_warning_and_stays_unchanged(tmp_path: Path, name: str):
     folder = unpack(name, tmp_path)

@@ -1,5 +1,6 @@
 """Each part that a custodian confirms counts once, however it numbers and repeats its confirmations."""
 
+from contextlib import closing
 from dataclasses import replace
 from decimal import Decimal
 
@@ -31,7 +32,8 @@ async def settled(scene: Scene, raw: bytes) -> tuple[str, Decimal]:
     await scene.sp2.arrives("custodian", raw)
     await scene.settled()
     [(trade,)] = scene.sp2.rows("SELECT DISTINCT trade FROM instruction")
-    found = list_settlement_statuses(scene.sp2.reading(), INVESTOR, trade)[0]
+    with closing(scene.sp2.reading()) as connection:
+        found = list_settlement_statuses(connection, INVESTOR, trade)[0]
     return found.standing, found.settled
 
 

@@ -1,5 +1,7 @@
 """A custodian gets the kind of charge that its firm stated, else the counterparty's, and never a guess."""
 
+from contextlib import closing
+
 import pytest
 from scenes.messages import mt_messages
 from scenes.messages.client_reading import read
@@ -115,10 +117,11 @@ async def test_a_table_with_tax_and_fees(tmp_path, broker, heading, contract, in
     async with running(scene := build_scene(tmp_path, contract)):
         await scene.sp1.arrives("broker", report("6=2", in_fix(broker)))
         await scene.settled()
-        view, answers = StoreReader(scene.sp2.settings, scene.sp2.network, scene.sp2.reading()), {}
-        for _ in range(4):
-            preview = preview_upload(view, INVESTOR, Upload("trades", file.encode()), answers)
-            answers |= {one.key: one.proposed or "none" for one in preview.form.open}
+        with closing(scene.sp2.reading()) as connection:
+            view, answers = StoreReader(scene.sp2.settings, scene.sp2.network, connection), {}
+            for _ in range(4):
+                preview = preview_upload(view, INVESTOR, Upload("trades", file.encode()), answers)
+                answers |= {one.key: one.proposed or "none" for one in preview.form.open}
         assert preview.can_be_sent, preview.form.open
         await scene.sp2.arrives(staff_name(INVESTOR), preview.raw)
         await scene.settled()

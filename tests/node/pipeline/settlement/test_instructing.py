@@ -63,6 +63,12 @@ async def test_a_repeated_confirmation_is_instructed_once(scene: Scene):
         ]
 
 
+def read_statuses(scene: Scene, trade: str):
+    """Return the settlement status of each fund of a trade, as the asset manager reads it."""
+    with closing(scene.sp2.reading()) as connection:
+        return list_settlement_statuses(connection, client("iso").institution, trade)
+
+
 @pytest.mark.smoke
 async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scene: Scene):
     async with running(scene):
@@ -102,8 +108,7 @@ async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scen
         )
         assert await custodians.take_new("sp2") == []
         trade = scene.sp2.rows("SELECT trade FROM instruction WHERE reference = ?", first)[0][0]
-        seen = list_settlement_statuses(scene.sp2.reading(), client("iso").institution, trade)
-        assert [(one.account, one.standing, one.stage) for one in seen] == [
+        assert [(one.account, one.standing, one.stage) for one in read_statuses(scene, trade)] == [
             ("F1", "instructed", "unmatched"),
             ("F2", "instructed", None),
         ]

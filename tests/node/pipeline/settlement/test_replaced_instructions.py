@@ -71,7 +71,8 @@ class Manager:
     @property
     def first(self):
         """The first instruction's record."""
-        return find_instruction(self.node.reading(), self.references[0])
+        with closing(self.node.reading()) as connection:
+            return find_instruction(connection, self.references[0])
 
     @property
     def sent(self):

@@ -1,5 +1,6 @@
 """A settled quantity never settles again, and users are alerted if it differs from the agreed trade."""
 
+from contextlib import closing
 from datetime import UTC, date, datetime, timedelta
 
 import pytest
@@ -150,5 +151,6 @@ async def test_a_custodian_may_use_one_reference_for_all_its_messages(scene: Sce
     ):
         await scene.sp2.arrives("custodian", status(reference, told))
         await scene.settled()
-        assert list_settlement_statuses(scene.sp2.reading(), INVESTOR, trade)[0].stage == stage
+        with closing(scene.sp2.reading()) as connection:
+            assert list_settlement_statuses(connection, INVESTOR, trade)[0].stage == stage
         assert len(scene.sp2.rows("SELECT 1 FROM custodian_answer")) == count

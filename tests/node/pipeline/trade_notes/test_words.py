@@ -33,6 +33,7 @@ def scene(tmp_path: Path) -> Scene:
     return made
 
 
+@pytest.mark.smoke
 async def test_both_sides_read_a_note_and_the_matching_does_not(scene: Scene):
     """A note is stored once, however often it is sent, and a third SP cannot read it."""
     async with running(scene):

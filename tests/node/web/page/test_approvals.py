@@ -1,7 +1,7 @@
 """Where an institution wants two pairs of eyes, one proposes and another approves: nothing is sent before."""
 
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing
 
 import pytest
 import pytest_asyncio
@@ -83,7 +83,8 @@ async def test_another_person_approves_and_then_it_is_sent_once(scene: Scene, pa
     assert (await colleague.post(to, proposal=name, approves="")).to.endswith("answered=changed")
     assert sent(scene) == before + 1
     assert "Nobody has to act" in (await colleague.get(f"/trades/{trade}")).text
-    known = [one.action for one in iter_user_actions(scene.sp2.reading(), INVESTOR, trade=trade)]
+    with closing(scene.sp2.reading()) as connection:
+        known = [one.action for one in iter_user_actions(connection, INVESTOR, trade=trade)]
     assert [(one.did, one.person) for one in known] == [
         (UserActionKind.PROPOSED, "tanaka"),
         (UserActionKind.APPROVED, "suzuki"),

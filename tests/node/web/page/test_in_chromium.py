@@ -65,7 +65,6 @@ async def shown(tmp_path: Path, browser: Browser, request: pytest.FixtureRequest
             await asyncio.gather(looking, return_exceptions=True)
 
 
-@pytest.mark.smoke
 async def test_a_newly_agreed_trade_is_ticked_in_its_place(shown: Shown):
     async with signed_in(shown.browser, shown.page, "tanaka") as tab:
         await expect(tab.locator("h1")).to_contain_text("3 items need you")

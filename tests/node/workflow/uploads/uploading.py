@@ -1,5 +1,6 @@
 """Reads uploads as the page does, for a node that has received nothing yet."""
 
+import atexit
 from collections.abc import Callable, Mapping
 from datetime import date
 from functools import cache
@@ -30,6 +31,7 @@ UPLOADED = date(2026, 11, 20)
 @cache
 def empty_view() -> Any:
     connection = open_sqlite(":memory:", check_same_thread=False)
+    atexit.register(connection.close)
     connection.executescript((Path(store.__file__).parent / "schema.sql").read_text())
     return SimpleNamespace(
         network_state=NetworkState(copy_network(NETWORK, contract=NEWEST)),
