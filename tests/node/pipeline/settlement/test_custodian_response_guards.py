@@ -24,12 +24,13 @@ from scenes.settlement.guard_cases import (
 
 from adapters.format import NetworkReceipt, ReportStatus
 from adapters.messages import render_both
+from canonical.amounts import Money
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Instrument
 from canonical.settlement.instruction import QuantityType
 from canonical.settlement.markers import Marker, has_marker, with_status
 from canonical.settlement.reconciliation import ConfirmedDetails
-from canonical.trade import Side
+from canonical.trade import SettlementAmount, Side
 from node.consortium.encryption.cipher import BadCiphertextError, encrypt_entry
 from node.consortium.setup.page_settings import Act
 from node.core.ledger.entry import EntryKind
@@ -452,6 +453,19 @@ def test_a_remainder_is_stated_only_if_it_is_certain(facts, expected):
     case = given(facts)
     remainders = list_remainders([[case.record]], load_agreed(case.store, case.last_result))
     assert [(each.quantity, each.amount, each.is_excess) for each in remainders] == expected
+
+
+def test_a_remainder_is_stated_in_the_currency_that_is_paid():
+    case = given("settled kept reduced")
+    agreed = load_agreed(case.store, case.last_result)
+    [fund] = agreed.funds
+    [only] = fund.parts
+    due = SettlementAmount(net=Money(amount=Decimal("1334.80"), currency="USD"))
+    only = replace(only, figures=replace(only.figures, settlement_amount=due))
+    agreed = replace(agreed, funds=(replace(fund, parts=(only,), settlement_currency="USD"),))
+    paid = replace(case.new, net=Money(amount=Decimal("4004.40"), currency="USD"))
+    [remainder] = list_remainders([[replace(case.record, instruction=paid)]], agreed)
+    assert remainder.amount == Decimal("1334.80") - Decimal("4004.40")
 
 
 def test_funds_without_a_certain_remainder_hide_no_other():
