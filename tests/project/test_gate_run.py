@@ -148,6 +148,12 @@ def test_the_gate_begins_with_the_tests_that_lacked_a_program(checkout):
     assert run(checkout, "gate", YAKUJO_TESTS_BASE="HEAD")[1] == f"cheap:smoke {CORE} dear:heavy"
 
 
+@pytest.mark.parametrize(("depth", "is_advised"), [(2, True), (3, False)])
+def test_a_clone_without_the_last_day_is_told_to_fetch_it(checkout, depth, is_advised):
+    git(checkout, "clone", "--quiet", f"--depth={depth}", checkout.as_uri(), "clone")
+    assert ("git fetch --unshallow" in run(checkout / "clone", "gate")[2]) == is_advised
+
+
 def test_a_copy_without_git_has_no_change(checkout):
     shutil.rmtree(checkout / ".git")
     assert run(checkout, "gate")[:2] == (0, f"{CORE} dear:heavy")

@@ -167,6 +167,7 @@ read_texts = cache(read_test_files)
     [
         ("node/pipeline/inbound/shared_link.py", "tests/whole/test_shared_custodian.py"),
         ("node/pipeline/settlement/moved_firms.py", "tests/whole/test_firm_move.py"),
+        ("canonical/journal/assignment.py", "tests/node/web/page/test_conflicts.py"),
     ],
 )
 def test_a_developers_gate_has_a_features_own_tests_from_another_folder(changed, file):

@@ -58,6 +58,8 @@ def plan_gate() -> GatePlan:
         commit, base = _run_git("rev-parse", "HEAD").strip(), _find_base()
         changes, since = _list_changes(base), base[:9] or "this clone's history begins"
         header = [f"commit {commit[:9]}; files changed since {since}: {len(changes)}"]
+        if not base and _run_git("rev-parse", "--is-shallow-repository").strip() == "true":
+            header.append("every file counts as changed in this shallow clone: run `git fetch --unshallow`")
         command = f"{BASE}={base[:9]} {command}" if base else command
     elif os.environ.get(BASE):
         raise CheckoutError(f"{BASE} is set, but this is no git checkout: unset it.")

@@ -20,8 +20,9 @@ _CLUSTER = (
     *("node/daemon", "node/operations/backup", "node/operations/recovery", "node/trials/drill"),
     *("node/pipeline/publishing", "node/pipeline/replica"),
 )
-# Tests that start processes do not import what they test. These count as lying in these folders.
+# Tests that start nodes or processes do not import what they test. These count as lying in these folders.
 SUBJECTS = {
+    "tests/*conflict*": ("canonical/journal",),
     "tests/whole/test_drill_*": _CLUSTER,
     "tests/whole/test_guard*": _CLUSTER,
     "tests/whole/test_*host*": _CLUSTER,
