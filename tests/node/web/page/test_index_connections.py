@@ -59,3 +59,11 @@ async def test_a_query_that_outlasts_its_export_closes_the_index(tmp_path: Path,
         released.set()
         assert await query
         assert list(is_open.values()) == [False]
+
+
+async def test_closing_the_views_closes_an_idle_index(tmp_path: Path, is_open):
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene, sources_of(scene.sp2) as (sources, _):
+        await sources.ask(lambda *_: None)
+        assert list(is_open.values()) == [True]
+        sources.close()
+        assert list(is_open.values()) == [False]
