@@ -11,10 +11,11 @@ RUN apt-get update \
 FROM system AS installed
 COPY bundle /bundle
 # The import fails here, and not at a client's first logon, if the bundle needs newer libraries than BASE has.
-RUN /bundle/*/install /opt/yakujo && /opt/yakujo/bin/python -c "import proton, quickfix"
+RUN /bundle/*/install /opt/yakujo && /opt/yakujo/bin/python -c "import proton, quickfix" && cp /bundle/*/bom.cdx.json /
 
 FROM system
 COPY --from=installed /opt/yakujo /opt/yakujo
+COPY --from=installed /bom.cdx.json /usr/share/doc/yakujo/
 COPY container_health.py /opt/yakujo/
 RUN groupadd --gid 10001 yakujo \
     && useradd --uid 10001 --gid yakujo --home-dir /srv/yakujo --shell /usr/sbin/nologin yakujo \

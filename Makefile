@@ -1,6 +1,6 @@
 # Every target creates .venv first if it needs one; `make PYTHON=/path/to/python3` chooses the interpreter.
 .POSIX:
-.PHONY: help demo test test-all check docs bundle image deb try-deb try-installation try-upgrade lock clean bootstrap
+.PHONY: help demo test test-all check docs bundle advisories image deb try-deb try-installation try-upgrade lock clean bootstrap
 
 help:
 	@echo "make demo              confirm a day's trades between three local providers"
@@ -8,7 +8,8 @@ help:
 	@echo "make test-all          run every test; after an interruption, it resumes"
 	@echo "make check             check lint, formatting, types and source style"
 	@echo "make docs              build the manual as HTML with search, in build/docs/html"
-	@echo "make bundle            build an archive for offline installation"
+	@echo "make bundle            build an archive for offline installation (NATS_SERVER=PROGRAM)"
+	@echo "make advisories        look up its libraries in the OSV database (needs osv-scanner)"
 	@echo "make try-installation  install it in an empty Debian, as documented (needs root)"
 	@echo "make image             build a container image (BASE=IMAGE, BUILDER=buildah)"
 	@echo "make deb               build a Debian package with its bill of materials"
@@ -38,6 +39,9 @@ docs:
 
 bundle: bootstrap
 	@scripts/bundle
+
+advisories: bootstrap
+	@archive=$$(scripts/bundle) && scripts/advisories "$$archive"
 
 image: bootstrap
 	@scripts/image

@@ -27,6 +27,7 @@ Shared by formats:
     document_layout, document_tree                 find the messages in a client's own document; its tree for
                                                    the table reader
     control_totals, fix_checksum                   the numbers that a file's totals add up; FIX tag 10
+    corrected_cells                                lists a message's values, and replaces corrected ones
     status_words                                   the words that mark a record as cancelled, or as no
                                                    ordinary trade
 

@@ -16,7 +16,18 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import Any, BinaryIO, ClassVar, Literal, NamedTuple, Protocol, runtime_checkable
+from typing import (
+    Any,
+    BinaryIO,
+    ClassVar,
+    Literal,
+    NamedTuple,
+    Protocol,
+    TypeGuard,
+    TypeVar,
+    cast,
+    runtime_checkable,
+)
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -122,6 +133,21 @@ class Link(Reconfigurable, Protocol):
         Raises DeliveryInDoubtError if it may have arrived, and ClientUnreachableError if it has not.
         """
         ...
+
+
+Offered = TypeVar("Offered")
+_implemented: dict[tuple[type, object], bool] = {}
+
+
+def implements(link: Link | None, protocol: Callable[..., Offered]) -> TypeGuard[Offered]:
+    """Return whether a link implements one of the protocols below, deciding that once for its class.
+
+    `isinstance` would inspect all of the protocol's members with each call.
+    """
+    key = type(link), protocol
+    if key not in _implemented:
+        _implemented[key] = isinstance(link, cast("type", protocol))
+    return _implemented[key]
 
 
 @runtime_checkable

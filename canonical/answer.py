@@ -20,6 +20,7 @@ from canonical.answer_text import (
     awaited_text,
     calculated_texts,
     figures_text,
+    list_warnings,
     problem_text,
     result_text,
     shortened_text,
@@ -180,6 +181,8 @@ class Answer(_Told):
     """With status `alleged`: references to find the trade by."""
     partner: Partner | None = None
     """The probable counterpart of an unmatched trade."""
+    awaits_cancellation: str | None = None
+    """A trade that this one may rebook, and whose cancellation awaits consent. Do not settle yet."""
 
 
 def answers(
@@ -277,7 +280,8 @@ def _of_message(
     first = next((d.field for d in parted), next((f.reason for f in shown if f.reason), ""))
     worked = tuple(_calculated(result, shown, name, whole=whole))
     summary = result_text(result, role, differences, ())
-    of_funds = [(f.account.code, f.text) for f in shown if f.text]
+    warning = SEPARATOR.join(list_warnings(result))
+    of_funds = [(f.account.code, f.text) for f in shown if f.text not in ("", warning)]
     return Answer(
         id=name,
         outcome=result.id,
@@ -297,6 +301,7 @@ def _of_message(
         calculation=result.calculation if worked else None,
         calculated=worked,
         terms=result.terms if worked else None,
+        awaits_cancellation=result.awaits_cancellation and plain_id(result.awaits_cancellation),
     )
 
 
@@ -363,13 +368,15 @@ def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[s
     """Build one fund's status. calculated: its calculation as text."""
     own = fund.broker_reference if role is Role.BROKER else fund.investor_reference
     theirs = _references(fund.sources, role)
-    if not (fund.differences or fund.unaffirmed or fund.awaits or calculated):  # as most are
+    warnings = list_warnings(result) if fund.status.is_matched else []
+    if not (fund.differences or fund.unaffirmed or fund.awaits or calculated or warnings):  # as most are
         return FundAnswer(account=fund.account, reference=own, status=fund.status, theirs=theirs)
     differences = explained(fund.differences, result.diagnosis, fund.account.code)
     unaffirmed = explained(fund.unaffirmed, result.unaffirmed, fund.account.code)
     awaited = [] if fund.awaits is None else [awaited_text(fund.awaits)]
-    told = [difference_text(differences), unaffirmed_text(unaffirmed), *awaited, *calculated]
+    told = [*warnings, difference_text(differences), unaffirmed_text(unaffirmed), *awaited, *calculated]
     japanese = [
+        *(list_warnings(result, japanese=True) if warnings else ()),
         difference_text(differences, japanese=True),
         unaffirmed_text(unaffirmed, japanese=True),
         *calculated,

@@ -104,7 +104,7 @@ def result_text(
     japanese: bool = False,
 ) -> str:
     """Describe a result to one side. funds: pairs of a fund's code and its text."""
-    parts = [_standing(result)]
+    parts = [_standing(result), *list_warnings(result, japanese=japanese)]
     if _is_unlike(result):
         parts.append("the trade stays as agreed; these figures differ from it")
     if result.alleged is not None:
@@ -128,6 +128,16 @@ def result_text(
         names = ", ".join(map(plain_id, result.candidates))
         parts.append(f"possible matches: {names}; give a common reference")
     return shortened_text(SEPARATOR.join(parts))
+
+
+def list_warnings(result: Result, *, japanese: bool = False) -> list[str]:
+    """List the warning that a matched trade may rebook one which is not cancelled yet, if it may."""
+    if result.awaits_cancellation is None:
+        return []
+    trade = plain_id(result.awaits_cancellation)
+    if japanese:
+        return ["決済はお待ちください", f"約定{trade}が取消の同意待ちです"]
+    return ["do not settle yet", f"trade {trade} awaits cancellation"]  # a short field keeps the first part
 
 
 def _counted(result: Result) -> Iterator[str]:

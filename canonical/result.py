@@ -302,6 +302,12 @@ class Result(Outcome):
     agreed_late: bool | None = None
     """True if new rules, and no message, made the sides agree after the trade's last deadline. A firm may
     have instructed the trade by hand meanwhile. From matching/8 on."""
+    joined: str | None = None
+    """The trade that has taken over all funds of this one, which was agreed by affirmation alone. This one
+    ends as `CANA`, and its messages stay in force in the other. From matching/9 on."""
+    awaits_cancellation: str | None = None
+    """An agreed trade that this one may rebook, and whose cancellation awaits consent. Both could settle, so
+    a firm that instructs by itself should wait. From matching/9 on."""
 
 
 AnyOutcome = Annotated[Receipt | Rejection | Result, Field(discriminator="kind")]

@@ -648,6 +648,8 @@ class Answer(TypedDict):
     """The status reported to a client for one raw message, which may hold several canonical messages.
 
     awaits: Whose affirmation is missing although both sides agree on the trade.
+    awaits_cancellation: A trade that this one may rebook, and whose cancellation awaits consent. Do not
+        settle yet.
     block: With status `alleged`: the counterparty's block trade.
     calculated: The calculation for each fund of the message.
     calculation: The figures under the agreed rules, if they are reported and cover a fund of the message.
@@ -673,6 +675,7 @@ class Answer(TypedDict):
     """
 
     awaits: NotRequired[Awaited]
+    awaits_cancellation: NotRequired[str]
     block: NotRequired[BlockFigures]
     calculated: list[FundCalculation]
     calculation: NotRequired[Calculation]
@@ -2527,6 +2530,7 @@ class QueueItem(TypedDict):
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
     conflict: both versions of the figures, if a firm's own message contradicts the agreed trade.
+    rejected: what could be read of a rejected message that has no `trade`.
     """
 
     key: str
@@ -2561,6 +2565,7 @@ class QueueItem(TypedDict):
     revised_date: NotRequired[str]
     books: NotRequired[BookDifference]
     conflict: NotRequired[TradeConflict]
+    rejected: NotRequired[RejectedTrade]
 
 
 class QueuedGroup(TypedDict):
@@ -2619,6 +2624,16 @@ class RankedCause(TypedDict):
     subject_touches: int
     cure: Words
     cure_kind: NotRequired[CureKind]
+
+
+class RejectedTrade(TypedDict):
+    """The trade of a rejected message, as far as it could be read. The other values are empty."""
+
+    security: Words
+    side: NotRequired[Side]
+    quantity: NotRequired[str]
+    counterparty: str
+    counterparty_lei: str
 
 
 class RelationshipRules(TypedDict):

@@ -54,8 +54,7 @@ def build_package(archive: Path, revision: str = "1") -> Path:
         bundle, tree = work / named[1], work / "tree"
         _run("tar", "-xzf", archive, "-C", work)
         _install(bundle, tree, python)
-        bill = build_bill(tree / PROGRAM / "lib" / python / "site-packages", bundle / "wheels")
-        package.with_suffix(".cdx.json").write_text(json.dumps(bill, indent=2) + "\n")
+        package.with_suffix(".cdx.json").write_text(json.dumps(build_bill(bundle), indent=2) + "\n")
         _copy(package.with_suffix(".cdx.json"), tree / DOCUMENTS / "bom.cdx.json")
         _add_system_files(tree)
         control = CONTROL.format(

@@ -4,7 +4,8 @@
     .venv/bin/python scripts/page_pictures.py docs/pictures --docs    those that the manual shows
 
 It plays the demo first and needs Debian's chromium. When it is no business day in Tokyo, all items are
-overdue. For an ordinary afternoon, start the demo like this, and pass its first link as --address:
+overdue. For an ordinary afternoon, start the demo like this, and pass the tour's link for Hanako Tanaka
+as --address:
 
     export FAKETIME_FORCE_MONOTONIC_FIX=0    # or waiting threads spin
     faketime -m --exclude-monotonic '2026-12-17 16:20 +0900' yakujo demo --stay --blocks 200 --days 4
@@ -15,6 +16,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import tomllib
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from itertools import product
@@ -22,6 +24,9 @@ from pathlib import Path
 from typing import Any
 
 from playwright.sync_api import Browser, Page, sync_playwright
+
+from node.trials.demo.colleagues import COLLEAGUES
+from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions
 
 CHROMIUM = "/usr/bin/chromium"
 WIDTHS = {"wide": 1440, "tablet": 820, "phone": 390}
@@ -43,25 +48,36 @@ IN_DOCS = {
 
 
 @contextmanager
-def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 5) -> Iterator[dict[str, str]]:
-    """Run the demo and keep its nodes up; yield the sign-in URLs by the full name of their user."""
+def run_demo_tour(folder: Path, blocks: int, days: int) -> Iterator[str]:
+    """Run the demo and keep its nodes up; yield what it has printed."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
     command += ["--days", str(days)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as demo:
         assert demo.stdout is not None
         try:
-            addresses, name = dict[str, str](), ""
+            printed = ""
             for line in demo.stdout:
-                if found := re.search(r"http://\S+", line):
-                    addresses[name] = found.group()
+                printed += line
                 if line.startswith("Ctrl-C"):
                     break
-                name = line.strip().partition(",")[0]
             else:
                 raise RuntimeError(f"the demo ended early, with exit code {demo.wait()}")
-            yield addresses
+            yield printed
         finally:
             demo.terminate()
+
+
+@contextmanager
+def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 5) -> Iterator[dict[str, str]]:
+    """Run the demo and keep its nodes up; yield one-time sign-in URLs by the full name of their user."""
+    with run_demo_tour(folder, blocks, days):
+        addresses = dict[str, str]()
+        for one in COLLEAGUES:
+            node = folder / one.firm.sp
+            port = tomllib.loads((node / "node.toml").read_text(encoding="utf-8"))["page"]["port"]
+            secret = PageSessions(node / "data").create_link(one.name)
+            addresses[one.full_name] = f"http://127.0.0.1:{port}{SIGN_IN_PATH}/{secret}"
+        yield addresses
 
 
 def open_signed_in(browser: Browser, address: str, **look: Any) -> Page:

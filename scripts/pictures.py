@@ -3,6 +3,7 @@
     scripts/pictures.py             # write docs/pictures/*.svg
     scripts/pictures.py --check     # exit code 1 where one of them is stale
 
+overview    the route of a trade, for the README
 providers   the shipped examples of clients (conf/clients)
 trade       the messages that docs/start/first-trade.md shows, which a test compares with what is sent
 readers     the kinds of entries on the ledger
@@ -32,6 +33,38 @@ from node.reporting.inspection.status import NodeStatus
 
 ROOT = Path(__file__).parent.parent
 FOLDER = ROOT / "docs" / "pictures"
+
+
+def overview() -> str:
+    """Draw a trade's route from two firms over the ledger to their custodians, and who can read it."""
+    drawing = Drawing(900, 296, "The route of a trade")
+    sides = (
+        (20, 260, "Broker", "FIX", "Provider A", "SWIFT MT"),
+        (730, 470, "Asset manager", "CSV", "Provider B", "ISO 20022"),
+    )
+    for firm_x, node_x, firm, native, provider, instruction in sides:
+        is_left = firm_x < node_x
+        firm_edge, node_edge = (firm_x + 150, node_x) if is_left else (firm_x, node_x + 170)
+        middle = (firm_edge + node_edge) / 2
+        drawing.box(firm_x, 20, 150, 52, firm, f"keeps its {native}")
+        drawing.box(firm_x, 92, 150, 52, "Its custodian", f"gets {instruction}")
+        drawing.box(
+            node_x, 20, 170, 124, provider, "translates and encrypts,", "matches both sides", kind="yes"
+        )
+        drawing.line((firm_edge, 46), (node_edge, 46), ends="both")
+        drawing.text(middle, 36, "1. figures", "soft")
+        drawing.text(middle, 66, "3. result", "soft")
+        drawing.line((node_edge, 118), (firm_edge, 118))
+        drawing.text(middle, 108, "4. instruction", "soft")
+        drawing.line((node_x + 85, 144), (node_x + 85, 214), ends="both")
+    drawing.text(450, 184, "2. encrypted entries", "soft")
+    drawing.box(
+        260, 214, 380, 62, "Shared ledger", "every provider keeps a copy; no central operator", kind="ours"
+    )
+    drawing.box(730, 214, 150, 62, "Other providers", "cannot read the trade", kind="no")
+    drawing.line((640, 245), (730, 245))
+    drawing.text(685, 235, "ciphertext", "soft")
+    return drawing.svg()
 
 
 def providers() -> str:
@@ -247,7 +280,7 @@ def status() -> str:
 
 
 PICTURES: dict[str, Callable[[], str]] = {
-    each.__name__: each for each in (providers, trade, readers, route, day, status)
+    each.__name__: each for each in (overview, providers, trade, readers, route, day, status)
 }
 
 

@@ -57,6 +57,7 @@ MASKS = {
     r"^(?:ok|warning) +python .*": "ok  python",  # how it was built
     r"^ok +sqlite .*": "ok  sqlite",  # its release, and what follows from that
     r"\d{4}([-/]?)\d\d\1\d\d[ T-]\d\d:\d\d:\d\d(\.\d+)?(Z|\+00:00)?": "TIME",
+    r"as of \d\d:\d\d": "as of TIME",
     r"\b\d{8}T\d{6}\.\d+Z": "TIME",
     r"\bafter [\d.]+ s\b": "after N s",
     r"\b[0-9a-f]{12,}\b": "ID",

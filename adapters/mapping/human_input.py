@@ -117,6 +117,8 @@ def normalize_price(text: str, currency: str) -> str:
 
 def is_dash(text: str, currency: str = "") -> bool:
     """Return whether a text is a dash that stands for no amount: "-", "--" or "¥ -"."""
+    if text[-1:].isdigit() or (text.isascii() and "-" not in text):  # fast path
+        return False
     cleaned = (
         "".join(unicodedata.normalize("NFKC", text).split()) if len(text) <= _DASH_CHARACTERS_MAX else ""
     )

@@ -41,6 +41,7 @@ from canonical.contracts.matching.v6 import contract as matching_v6
 from canonical.contracts.matching.v6 import erasure, pending, released_reports, rematch, reminders, side
 from canonical.contracts.matching.v7 import contract as matching_v7
 from canonical.contracts.matching.v8 import contract as matching_v8
+from canonical.contracts.matching.v9 import contract as matching_v9
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -55,23 +56,26 @@ CONTRACTS = {
     "matching/6": matching_v6.apply,
     "matching/7": matching_v7.apply,
     "matching/8": matching_v8.apply,
+    "matching/9": matching_v9.apply,
 }
-NEWEST = "matching/8"
+NEWEST = "matching/9"
 """The matching version that new networks start with."""
 
-DRAFTS = frozenset[str]()
+DRAFTS = frozenset({"matching/9"})
 """Versions that may still change. A release has none."""
 
-SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6", "matching/7", "matching/8"})
+SPEAKING_FIRST = frozenset(
+    {"matching/4", "matching/5", "matching/6", "matching/7", "matching/8", "matching/9"}
+)
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 
-WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6", "matching/7", "matching/8"})
+WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6", "matching/7", "matching/8", "matching/9"})
 """Versions that support markets, and the fields added to canonical/trade.py with them."""
 
-WITH_BONDS = frozenset({"matching/5", "matching/6", "matching/7", "matching/8"})
+WITH_BONDS = frozenset({"matching/5", "matching/6", "matching/7", "matching/8", "matching/9"})
 """Versions that support bond terms, negative accrued interest, a second currency and security terms."""
 
-WITH_AGREED_TRADE = frozenset({"matching/6", "matching/7", "matching/8"})
+WITH_AGREED_TRADE = frozenset({"matching/6", "matching/7", "matching/8", "matching/9"})
 """Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
 FORGET = {
@@ -83,6 +87,7 @@ FORGET = {
     "matching/6": erasure.erase_sides,
     "matching/7": erasure.erase_sides,
     "matching/8": erasure.erase_sides,
+    "matching/9": erasure.erase_sides,
 }
 HALVES_OF = {
     "matching/1": forgetting_v1.halves_of,
@@ -93,6 +98,7 @@ HALVES_OF = {
     "matching/6": erasure.list_sides,
     "matching/7": erasure.list_sides,
     "matching/8": erasure.list_sides,
+    "matching/9": erasure.list_sides,
 }
 
 
@@ -145,6 +151,7 @@ REMINDING = {
     "matching/6": Reminding(*_KEYS, reminders.find_due_reminder),
     "matching/7": Reminding(*_KEYS, reminders.find_due_reminder),
     "matching/8": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=8)),
+    "matching/9": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=9)),
 }
 
 

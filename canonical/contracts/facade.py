@@ -27,7 +27,7 @@ The code of versions 1 to 5 never changes, so it keeps these words:
 """
 
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references
-from canonical.contracts.matching.pending_drafts import Draft, read_drafts, read_next_request
+from canonical.contracts.matching.pending_drafts import Draft, is_sent_singly, read_drafts, read_next_request
 from canonical.contracts.matching.rebooking import find_cancelled_funds, find_rebooked_funds
 from canonical.contracts.matching.v1.admission import Spoken
 from canonical.contracts.matching.v1.agreed_change import asked_for
@@ -84,8 +84,10 @@ from canonical.contracts.matching.v6.executions import is_rounding
 from canonical.contracts.matching.v6.features import Feature, has_feature
 from canonical.contracts.matching.v6.figures import format_block, without_internals
 from canonical.contracts.matching.v6.links import contradict
+from canonical.contracts.matching.v6.part_comparison import clear_part_caches
 from canonical.contracts.matching.v6.released_reports import list_released
 from canonical.contracts.matching.v6.rematch import find_due_rematch
+from canonical.contracts.matching.v6.side import History
 from canonical.contracts.matching.v6.statement import CONSENT_KINDS
 from canonical.contracts.matching.v6.storage import LISTED_MAX, history_key
 
@@ -102,6 +104,7 @@ __all__ = [
     "Feature",
     "Figures",
     "Half",
+    "History",
     "Index",
     "Line",
     "Lines",
@@ -128,6 +131,7 @@ __all__ = [
     "calculate_sides",
     "card_in",
     "change_key",
+    "clear_part_caches",
     "contradict",
     "corrected",
     "economics_keys",
@@ -142,6 +146,7 @@ __all__ = [
     "history_key",
     "is_acceptance",
     "is_rounding",
+    "is_sent_singly",
     "likely_partner",
     "lines_key",
     "lines_of",

@@ -11,9 +11,11 @@ that it has paired, and lets an affirmation prevail. The journal has every messa
     conflicts       the rule
     consents        its part about affirmed amendments and rebookings
     raises          its part about affirmed quantities above the firm's own
+    withdrawals     its part about affirmed funds that the firm had cancelled or dropped
     reports         its part about execution reports
     working_orders  its part about the totals of orders that have no report yet
     objections      its part about negative responses, and rejected corrections and cancellations
+    rebookings      the rebookings that a manager's earlier allocation stands for
     differences     the figure to show for a conflict
     citations       whether the message that a new one cites is still live
 

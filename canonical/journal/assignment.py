@@ -41,6 +41,7 @@ class Assignment:
         self.role, self.lines = role, deal.lines[role]
         self.backing = dict[tuple[str, str], list[StatedLine]]()
         self._compared = rules.compare
+        self._overruled = _find_overruled(deal.trades.values()) if role is Role.INVESTOR else {}
         self._owned = defaultdict[tuple[str, str], list[StatedLine]](list)
         self._free = defaultdict[tuple[str, Decimal], list[StatedLine]](list)
         for one in self.lines:
@@ -80,8 +81,9 @@ class Assignment:
 
     def was_compared(self, stated: StatedLine, fund: TradeFund) -> bool:
         """Return whether the matching or a user has compared a line, so that nothing has overruled it."""
-        is_overruling = self.role is Role.INVESTOR and fund.agreed.acceptance not in (None, Acceptance.STAFF)
-        return not is_overruling and stated.entry.source in fund.revision.sources
+        if stated.entry.source not in fund.revision.sources:
+            return False
+        return stated.entry.position > self._overruled.get((*fund.key, fund.revision.position), 0)
 
     def _has_figures(self, subject: Subject, stated: Line, fund: TradeFund) -> bool:
         agreed = fund.agreed.line
@@ -195,6 +197,20 @@ class Assignment:
             one.trade, one.was_agreed = fund.trade, True
         self._owned[fund.key] += lines
         return lines
+
+
+def _find_overruled(trades: Iterable[Trade]) -> dict[tuple[str, str, int], int]:
+    """Return, by trade, fund and revision, the position at which a system's affirmation was last agreed.
+
+    The matching keeps the affirmed figures in the place of the firm's own. So they stay uncompared, also once
+    the broker's consent to another change has taken the affirmation out of the record.
+    """
+    found, last = dict[tuple[str, str, int], int](), dict[tuple[str, str], int]()
+    for fund, _ in _iter_funds(trades):
+        if (acceptance := fund.agreed.acceptance) is not None:
+            last[fund.key] = 0 if acceptance is Acceptance.STAFF else fund.revision.position
+        found[*fund.key, fund.revision.position] = last.get(fund.key, 0)
+    return found
 
 
 def _iter_funds(trades: Iterable[Trade]) -> Iterator[tuple[TradeFund, int | None]]:

@@ -23,6 +23,7 @@ from canonical.journal.objections import Objection, ObjectionCheck
 from canonical.journal.raises import find_raise
 from canonical.journal.reports import find_shortfalls, total_trade
 from canonical.journal.stances import NEGATIVE
+from canonical.journal.withdrawals import Withdrawals
 from canonical.journal.working_orders import UncoveredOrder, find_uncovered
 from canonical.message import Role
 from canonical.release.arithmetic import CONTEXT
@@ -217,7 +218,8 @@ class _TradeCheck:
                 continue
             found = list(self._check_unbacked(fund))
             yield from found
-            yield from (one for one in self._check_raised(fund) if not _is_implied(one, found))
+            further = (*self._check_revived(fund), *self._check_raised(fund))
+            yield from (one for one in further if not _is_implied(one, found))
 
     def _check_unbacked(self, fund: TradeFund) -> Iterator[Conflict]:
         """Yield the lines that speak against a fund whose figures the firm does not state."""
@@ -291,7 +293,7 @@ class _TradeCheck:
         """The lines for `_list_reconfirmed`, by fund and by quantity."""
         found, start = dict[object, list[StatedLine]](), self._trade.revisions[0].position
         # The firm has stated this trade too, so its other lines were never meant for it.
-        if any(one.trade is self._trade for one in self._lines.lines):
+        if self._has_stated:
             return found
         for one in self._lines.lines:
             if one.trade is None or not one.trade.is_agreed or one.is_apart(self._trade):
@@ -455,7 +457,24 @@ class _TradeCheck:
                 return Effect.HOLD
 
     def _is_withdrawn(self, fund: TradeFund, own: StatedLine, by: Entry) -> bool:
-        """Return whether an ended line speaks against a fund that the firm does not state any more."""
+        """Return whether an ended line speaks against a fund that the firm does not state any more.
+
+        own: the line. by: the firm's entry that has ended it. `own.trade` and `own.was_agreed` come from
+        `Assignment`, which gives a trade the lines that have had its figures, even ended ones.
+
+        For example, a manager allocates at position 1, the broker confirms 600 for fund A at 2, and the
+        manager ends its allocation at 3. Its system affirms at 4, so the trade is agreed on 600 for A.
+        `since` has that one revision of the fund. All prices are equal, and no message names an order.
+
+            allocated   at 3              result   because
+            A 600       cancelled         True     the line is equal, and the manager has given it up
+            A 600       replaced, A 500   True     the line is equal, and a new allocation has replaced it
+            A 500       replaced, A 400   False    the line differs, so `_check_stated` judges the new one
+            C 600       cancelled         True     the line differs, but stood when the broker confirmed
+
+        Had the manager cancelled C 600 before the broker confirmed, the result would be False: nothing then
+        ties that line to this trade (`_was_rival`).
+        """
         revisions = self._trade.list_since(by.position)
         since = [one for one in self._history[fund.key[1]] if one.revision.position >= revisions[0].position]
         # The trade has done without the fund since, and has regained it by consent.
@@ -486,6 +505,32 @@ class _TradeCheck:
             return own.line.quantity == fund.agreed.line.quantity or self._lines.has_price(own.line, fund)
         # It must still have been in force when the counterparty sent its figures.
         return by.position > self._deal.positions.get(first.agreed.origin, 0)
+
+    def _check_revived(self, fund: TradeFund) -> Iterator[Conflict]:
+        """Yield the withdrawn lines that a system's affirmation brings back in a trade of its own."""
+        first = self._history[fund.key[1]][0]
+        # An investor that has allocated this trade too has rebooked it, and is judged by those lines.
+        if not self._is_investor or self._has_stated or first.agreed.acceptance in (None, Acceptance.STAFF):
+            return
+        # Any other link may rely on its affirmations to accept a rebooking.
+        effect = Effect.HOLD if first.agreed.acceptance is Acceptance.AUTOMATIC else Effect.SHOW
+        for code in (fund.key[1], *self._list_disputed(fund)):
+            for own, by in self._withdrawals.iter_overruled(first, code):
+                yield self._describe_withdrawal(fund, own, by)._replace(effect=effect)
+
+    def _list_disputed(self, fund: TradeFund) -> list[str]:
+        """List the other funds that the firm had allocated in a cancelled trade which this one may rebook."""
+        lines = (one for one in self._strays if one.trade and self._may_rebook(fund, one, one.trade))
+        return list(dict.fromkeys(one.line.fund for one in lines))
+
+    @cached_property
+    def _withdrawals(self) -> Withdrawals:
+        return Withdrawals(self._lines, self._trade)
+
+    @cached_property
+    def _has_stated(self) -> bool:
+        """Whether the firm has or had any line of this trade."""
+        return any(one.trade is self._trade for one in self._lines.lines)
 
     def _revives(self, cancelled: Trade, by: Entry) -> bool:
         """Return whether the trade brings back one that the firm has cancelled with the entry `by`."""
@@ -533,7 +578,7 @@ class _TradeCheck:
         return found
 
 
-def _is_implied(raised: Conflict, found: Iterable[Conflict]) -> bool:
-    """Return whether the same message has a conflict that is as grave as a raise, and no older."""
-    same = (one for one in found if one.sources[:1] == raised.sources)
-    return any(one.effect >= raised.effect and one.position >= raised.position for one in same)
+def _is_implied(further: Conflict, found: Iterable[Conflict]) -> bool:
+    """Return whether the same message has a conflict that is as grave as a further one, and no older."""
+    same = (one for one in found if one.sources[:1] == further.sources[:1])
+    return any(one.effect >= further.effect and one.position >= further.position for one in same)

@@ -52,6 +52,7 @@ def instruction_reference(uti: str, institution: str, number: int) -> str:
     return f"Y{_name('instruction', uti, institution, str(number))}"[:REFERENCE_CHARACTERS]
 
 
+@lru_cache(maxsize=1024)  # needed when an instruction is stored, queued, sent and answered
 def cancellation_reference(instruction: str) -> str:
     """Derive the reference of the message that cancels an instruction."""
     return f"Y{_name('cancellation', instruction)}"[:REFERENCE_CHARACTERS]

@@ -27,7 +27,11 @@ Setting up a node and a network:
     keys, keys_own, keys_api, page                 keys, grants and API tokens; the page's users
 
 Connecting a firm:
-    client_add, table_interview, client_rehearsal  `client add`, its questions and its rehearsal
+    client_add, client_addition                    `client add`; the client's firm and signing request
+    client_handover, client_screen                 the firm's files; the output, on one screen
+    client_drafting, client_questions              its draft and questions
+    table_interview                                those about a table, at a terminal
+    client_proof, client_rehearsal                 its trial of the samples, and its rehearsal
     client_sign, client                            the firm signs, and the provider activates
     identity, delegate, document, move             `firm`: its identity key, providers and agreements, and its
                                                    move to another node
@@ -54,6 +58,7 @@ Evidence and repair:
                                                    quarantine
     standby, relocate, rebuild                     the second host; the ledger's replicas and a new generation
                                                    of its stream
+    finalize                                       makes an upgrade final
     downgrade                                      converts the store for an earlier release
 
 Trials:
@@ -80,6 +85,11 @@ from node.core.base.exit_codes import NOT_DONE
 from node.core.base.version import describe_version
 
 PURPOSE = "Trade confirmation between brokers and asset managers over a shared, encrypted ledger."
+FIRST_STEPS = """\b
+Start here:
+  yakujo demo --stay                      take a tour in the browser
+  yakujo map try FILE --to mt             translate a message, without a node
+  yakujo init trial && yakujo run trial   run a trial node"""  # \b keeps the lines
 
 
 def _tell(wanted: bool) -> None:  # noqa: FBT001 - the form of a callback
@@ -94,7 +104,7 @@ def put_together(typed: Sequence[str] | None = None) -> typer.Typer:
         name="yakujo",
         cls=RootCommandGroup,
         help=PURPOSE,
-        epilog="Start here: yakujo init trial && yakujo check trial && yakujo run trial",
+        epilog=FIRST_STEPS,
         no_args_is_help=True,
         add_completion=False,
         pretty_exceptions_enable=False,

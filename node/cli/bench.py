@@ -16,6 +16,8 @@ from node.trials.bench.options import BenchOptions
 
 MEMBERS = (1, 3)
 CLOSE_MESSAGES = 4_000
+BLOCK_FUNDS_MIN = 10
+TABLE_MESSAGES, TABLE_MESSAGES_MAX = 1_000, 10_000
 
 
 class BenchSubject(StrEnum):
@@ -49,7 +51,8 @@ Messages = Annotated[
     typer.Option(
         min=2,
         max=100_000,
-        help="Messages per round, or for history per day, half of them from the broker. 500 by default.",
+        help="Messages per round, or for history per day, half of them from the broker. 500 by default. For "
+        "files: measure instead a table in a firm's own layout, with that many trades of ten rows.",
     ),
 ]
 Pairs = Annotated[
@@ -114,13 +117,19 @@ Older = Annotated[
     ),
 ]
 Funds = Annotated[
-    int | None, typer.Option(min=1, max=1_000, help="For node: funds per message. 10 by default.")
+    int | None,
+    typer.Option(
+        min=1,
+        max=1_000,
+        help="For node: funds per message. 10 by default. For whole: measure instead a block of that many "
+        "funds, each confirmed and affirmed singly, against a block of a tenth.",
+    ),
 ]
 Beside = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
-        help="For node and whole: another release to compare with, as a checkout or an environment.",
+        help="For node, whole and files: another release to compare with, as a checkout or an environment.",
     ),
 ]
 Processes = Annotated[
@@ -184,7 +193,9 @@ def bench(
     are mistaken for one (a few minutes).
 
     "fix" compares parsing with QuickFIX (a few seconds). "swift" parses ISO 20022 and SWIFT MT messages, and
-    compares ISO 20022 with lxml. "files" parses CSV files of 10,000 to 1,000,000 rows (15 minutes).
+    compares ISO 20022 with lxml. "files" parses CSV files of 10,000 to 1,000,000 rows by field rules
+    (15 minutes). With --messages or --beside, it reads a table in a firm's own layout, by default of 10,000
+    rows, and also counts function calls (a few minutes).
 
     "api" measures one client, alone and while another keeps requesting statistics (a few minutes). "page"
     measures a node with and without an open web page, then the page with many older trades stored.
@@ -200,13 +211,15 @@ def bench(
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
     given = {name: value for name, value in asked.items() if value is not None}
     given |= {"messages": messages or CLOSE_MESSAGES} if close else {}
-    _measure(_choose(subject, given, close=close), BenchOptions(runs, quick, **given), as_json=as_json)
+    name = _choose(subject, given, close=close)
+    given |= {"messages": messages or TABLE_MESSAGES} if name == "table" else {}
+    _measure(name, BenchOptions(runs, quick, **given), as_json=as_json)
 
 
 _IN_TURNS: Final = {"beside", "older", "processes"}  # these compare two nodes
 _ACCEPTED_BY: Final = {
     "days": ("history",),
-    "messages": ("node", "processes", "history", "whole"),
+    "messages": ("node", "processes", "history", "whole", "files"),
     "members": ("node", "ledger", "whole"),
     "directory": (
         "node",
@@ -221,8 +234,8 @@ _ACCEPTED_BY: Final = {
         "whole",
     ),
     "older": ("node", "page"),
-    "funds": ("node", "processes"),
-    "beside": ("node", "whole"),
+    "funds": ("node", "processes", "whole"),
+    "beside": ("node", "whole", "files"),
     "processes": ("node", "page", "processes"),
     "pairs": ("diagnosis",),
     "seed": ("diagnosis", "soak"),
@@ -238,12 +251,24 @@ def _choose(subject: BenchSubject, given: Mapping[str, Any], *, close: bool) -> 
     """Return the name of the benchmark to run. Raises SettingsError if the options do not fit it."""
     if not close:
         _check(subject, given)
+        if subject is BenchSubject.WHOLE and "funds" in given:
+            return _choose_fund_by_fund(given)
+        if subject is BenchSubject.FILES and given.keys() & {"messages", "beside"}:
+            return "table"
         return "beside" if subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given) else subject
     if subject is not BenchSubject.WHOLE:
         raise SettingsError(f"--close does not apply to {subject}, only to: whole")
     if others := given.keys() - {"messages", "directory", *_IN_TURNS}:
         raise SettingsError(f"--{min(others)} cannot be combined with --close")
     return "close"
+
+
+def _choose_fund_by_fund(given: Mapping[str, Any]) -> str:
+    if others := given.keys() - {"funds", "directory", "beside"}:
+        raise SettingsError(f"--{min(others)} cannot be combined with --funds")
+    if given["funds"] < BLOCK_FUNDS_MIN:
+        raise SettingsError(f"--funds must be at least {BLOCK_FUNDS_MIN}, to compare with a tenth of them")
+    return "funds"
 
 
 def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
@@ -255,6 +280,10 @@ def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
             raise SettingsError(
                 f"--{name} does not apply to {subject}, only to: {', '.join(_ACCEPTED_BY[name])}"
             )
+    if subject is BenchSubject.FILES and given.get("messages", 0) > TABLE_MESSAGES_MAX:
+        raise SettingsError(
+            f"--messages must be at most {TABLE_MESSAGES_MAX:,}, for the 100,000 rows of a table"
+        )
     if subject is BenchSubject.PROCESSES and given.get("processes") == 1:
         raise SettingsError("--processes must be at least 2, to compare with a single process")
     if subject is BenchSubject.NODE and "members" in given and not _IN_TURNS.isdisjoint(given):

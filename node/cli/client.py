@@ -9,7 +9,8 @@ import typer
 
 from adapters.durable_files import replace_durably
 from node.cli.change_review import Yes, print_remark
-from node.cli.client_add import exit_on_problems, print_guest_step
+from node.cli.client_proof import describe_guest_step, describe_problems
+from node.cli.client_screen import Rank, Screen
 from node.cli.host_role import refuse_on_standby
 from node.cli.options import PATIENCE, Folder, Wait, load_owner_settings
 from node.cli.prose import print_prose
@@ -20,8 +21,10 @@ from node.consortium.setup.settings import NodeSettings, load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import make_private_folder, write_private
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
-from node.onboarding.new_client.client_files import ClientFiles
+from node.onboarding.new_client.client_files import DRAFTS_FOLDER, ClientFiles
+from node.onboarding.new_client.firm_custodians import select_custodians
 from node.onboarding.new_client.further_firms import check_activation
+from node.onboarding.new_client.question_file import QuestionFile
 from node.onboarding.new_client.redraft_keys import find_key_problems
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.operations.enrolment.activation import (
@@ -36,6 +39,8 @@ from node.operations.enrolment.request import EnrolmentConsent, read_consent, re
 from node.operations.rehearsal.report_files import describe_if_outdated, load_summary
 from node.reporting.inspection.store_reader import load_current_state
 
+_DETAILS = "activation.txt"
+
 
 def activate(
     folder: Folder,
@@ -49,6 +54,7 @@ def activate(
 ) -> None:
     """Put signed requests on the ledger, and start the drafted clients without a restart.
 
+    A client brings the custodians that were drafted with it, once its firm has confirmed them.
     Each sample is read again first, and each firm's readiness report is cited. The command can be repeated.
     Exit code 1: a draft needs corrections, or a step waits for the ledger or for other members.
     """
@@ -60,7 +66,8 @@ def activate(
     node, consents = ProviderNode(folder, settings, wait), {one: read_consent(Path(one)) for one in signed}
     enrolments = [_load_enrolment(node, file, one) for file, one in consents.items() if one.delegation]
     names = [*(one.request.client for one in enrolments), *(one for one in clients if one not in signed)]
-    every = [ClientFiles(folder, name) for name in dict.fromkeys(names)]
+    custodians, unconfirmed = select_custodians(folder, names)
+    every = [ClientFiles(folder, name) for name in dict.fromkeys([*names, *custodians])]
     drafts = [one for one in every if one.draft.exists() or not one.active.exists()]
     _check_drafts(settings, drafts, enrolments)
     for one in enrolments:
@@ -72,11 +79,25 @@ def activate(
     except EnrolmentPendingError as error:
         print_remark(f"{error}\nThen repeat this command.")
         raise typer.Exit(FOUND) from error
-    _start_ready(node, every, drafts, outcome)
+    screen = Screen(folder / DRAFTS_FOLDER / _DETAILS, used=2 * len(enrolments))
+    if unconfirmed:
+        screen.add(
+            Rank.VERDICT,
+            f"Not activated: {', '.join(unconfirmed)}. The firm has not confirmed these banks, and goes on"
+            " instructing them itself. Once its questions file has the answer, activate each by its name.",
+        )
+    try:
+        _start_ready(node, every, drafts, outcome, screen)
+    finally:
+        screen.flush()
 
 
 def _start_ready(
-    node: ProviderNode, every: Sequence[ClientFiles], drafts: Sequence[ClientFiles], outcome: EnrolmentOutcome
+    node: ProviderNode,
+    every: Sequence[ClientFiles],
+    drafts: Sequence[ClientFiles],
+    outcome: EnrolmentOutcome,
+    screen: Screen,
 ) -> None:
     """Start the drafts that wait for nothing, and report. every: the named clients, active ones too."""
     folder, settings = node.folder, node.settings
@@ -89,7 +110,8 @@ def _start_ready(
     if every:
         _start_clients(settings, drafts)
     for lei, report in reports.items():
-        print_prose((outdated[lei] or report.describe()) if report else f"{lei} has no readiness report.")
+        text = (outdated[lei] or report.describe()) if report else f"{lei} has no readiness report."
+        screen.add(Rank.OBSTACLE if not report or outdated[lei] or report.obstacles else Rank.RESULT, text)
     has_obstacles = any(one.obstacles for one in reports.values() if one)
     caveat = (
         ", but not every trade will go through yet"
@@ -97,13 +119,18 @@ def _start_ready(
         else ""
     )
     last = f"Active{caveat}: {', '.join(one.name for one in every)}" if every else f"Done{caveat}."
-    if lines := [*outcome.done, *outcome.remaining, *([last] if every or not outcome.waiting else [])]:
-        print_prose("\n".join(lines))
-    for files in drafts:
-        print_guest_step(files)
+    screen.add(Rank.RESULT, *outcome.done)
+    screen.add(Rank.OBSTACLE, *_split_lines(outcome.remaining))
+    screen.add(Rank.NEXT, *([last] if every or not outcome.waiting else []))
+    for files in (one for one in drafts if one.guests.exists()):
+        screen.add(Rank.NEXT, describe_guest_step(files))
     if outcome.waiting:
-        print_remark("\n".join([*outcome.waiting, "Then repeat this command."]))
+        screen.add(Rank.NEXT, *_split_lines(outcome.waiting), "Then repeat this command.", is_error=True)
         raise typer.Exit(FOUND)
+
+
+def _split_lines(texts: Sequence[str]) -> list[str]:
+    return [line for text in texts for line in text.split("\n")]
 
 
 def _list_held(drafts: Sequence[ClientFiles], stopped: set[str]) -> list[ClientFiles]:
@@ -139,9 +166,12 @@ def _check_drafts(
         lei, *further = (one.institution for one in load_client_settings(files.draft).list_per_firm())
         if new := next((one for one in (lei, *further) if one not in firms), None):
             raise SetupError(f"{files.name}: {settings.sp} does not act for {new} yet: name its signed file")
+        QuestionFile(files.questions, lei).check_applied()
         try_table = PlannedNode(files.draft.parent.parent, settings, lei).try_table
         problems = find_draft_problems(files, firms[lei], state, settings.provider_bic, try_table)
-        exit_on_problems(files, problems or find_key_problems(files, try_table))
+        if problems := problems or find_key_problems(files, try_table):
+            print_remark("\n".join(describe_problems(files, problems)))
+            raise typer.Exit(FOUND)
 
 
 def _start_clients(settings: NodeSettings, drafts: Sequence[ClientFiles]) -> None:
@@ -161,3 +191,4 @@ def _start_clients(settings: NodeSettings, drafts: Sequence[ClientFiles]) -> Non
         raise typer.Exit(FOUND)
     for files in drafts:
         files.remove_samples()
+        files.details.unlink(missing_ok=True)  # it quotes the samples

@@ -23,6 +23,10 @@ class Command(NamedTuple):
 
 
 SECTIONS = {
+    "Try Yakujo": (
+        Command("demo", "Confirm a day's trades locally; --stay adds a browser tour", "demo"),
+        Command("bench", "Measure a node's throughput and latency", "bench"),
+    ),
     "Run a node": (
         Command("init", "Create a node's folder for a trial or a member", "init"),
         Command("check", "Check settings, keys, mappings and ports before a start", "check"),
@@ -43,6 +47,7 @@ SECTIONS = {
         Command(
             "node takeover", "Fail over: make this standby the active host", "standby.takeover", "takeover"
         ),
+        Command("node finalize", "Make an upgrade final, or keep the way back open", "finalize"),
         Command("node downgrade", "Convert the store for an earlier release", "downgrade", "downgrade"),
         Command("node shadow", "Compare a node with the system that it will replace", "shadow", "shadow"),
         Command("node drill", "Rehearse a failure or an upgrade in a test network", "drill", "drill"),
@@ -140,10 +145,6 @@ SECTIONS = {
             "ledger rebuild", "Rebuild the shared stream after most servers lost it", "rebuild", "rebuild"
         ),
         Command("ledger relocate", "Move a former member's ledger replica", "relocate", "relocate"),
-    ),
-    "Try Yakujo": (
-        Command("demo", "Confirm a day's trades through three local providers", "demo"),
-        Command("bench", "Measure a node's throughput and latency", "bench"),
     ),
 }
 """The headings of `yakujo --help` with their commands, in the order in which users need them."""

@@ -1,6 +1,5 @@
 """`yakujo demo`: run a sample trading day with three nodes on this machine."""
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -26,13 +25,17 @@ def demo(
         bool, typer.Option("--details", help="Show everything that happened, as tables.")
     ] = False,
     stay: Annotated[
-        bool, typer.Option("--stay", help="Keep running until Ctrl-C, and serve the firms' web pages.")
+        bool,
+        typer.Option("--stay", help="Keep running until Ctrl-C, and serve a tour of the firms' web pages."),
     ] = False,
     as_json: AsJson = False,
 ) -> None:
     """Confirm a day's trades between a broker and six asset managers through three local providers.
 
     The trades are dated on the latest business day in Tokyo.
+
+    With --stay, it prints the address of a tour in four steps. Anybody on this machine who knows that address
+    can sign in as the demo's users.
 
     Exit code 1: a result differs from what the scenario expects.
     """
@@ -42,16 +45,16 @@ def demo(
         if as_json:
             print_json(report)
         else:
-            (stage.print_details if details else stage.print_summary)(report, make_console(markup=True))
+            summarize = stage.print_short_summary if stay else stage.print_summary
+            (stage.print_details if details else summarize)(report, make_console(markup=True))
 
-    def tell_pages(report: stage.DemoReport, providers: Sequence[stage.DemoProvider]) -> None:
+    def tell_tour(report: stage.DemoReport, address: str) -> None:
         tell(report)
-        if not as_json:
-            stage.print_sign_in_links(providers, make_console(markup=True))
+        stage.print_tour_address(address, make_console(markup=True, stderr=as_json))
 
     options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay, days=days)
     try:
-        report = stage.run_demo(options, tell_pages if stay else None)
+        report = stage.run_demo(options, tell_tour if stay else None)
     except stage.DemoError as error:
         raise SetupError(str(error)) from error
     if not stay:

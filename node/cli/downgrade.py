@@ -14,12 +14,14 @@ from node.consortium.network.loader import load_network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.settings import EmbeddedLedger, NodeSettings, SettingsError
 from node.core.base.exit_codes import FOUND
-from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION
+from node.core.store.migrations import READABLE_VERSION
+from node.core.store.reversal import PREVIOUS_RELEASE
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.operations.recovery.downgrade import TO_PREVIOUS, find_shared_firm
 from node.operations.recovery.downgrade import downgrade as downgraded
 from node.operations.upgrade.previous_check import list_settings_errors
 from node.operations.upgrade.rollback import roll_back
+from node.operations.upgrade.rollback_limits import iter_obstacles
 from node.trials.demo.errors import DemoError
 from node.trials.demo.program import YakujoProgram, current_program, find_program
 
@@ -33,14 +35,15 @@ def downgrade(
     confirm: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="REFERENCE", help="With --to: a held instruction that it may send. Repeat it for each."
+            metavar="REFERENCE", help="With --to: leave this held instruction out of the list. Repeatable."
         ),
     ] = None,
 ) -> None:
     """Convert the store for a rollback to an earlier release.
 
     Stop the node first. With --to, the previous release checks the settings, and the store is converted in
-    place. Then start that release. A refusal names each obstacle, and changes nothing.
+    place. The command lists the held instructions that the previous release may send. Then start that
+    release, or this one again. A refusal names each obstacle, and changes nothing.
 
     Without --to, the store suits any earlier release, but fewer networks can go back. The command keeps the
     data that is not on the ledger: client messages, unpublished submissions and answers. It moves the store
@@ -60,14 +63,14 @@ def downgrade(
 
 
 def _convert_for_previous(settings: NodeSettings, program: YakujoProgram, confirmed: Sequence[str]) -> None:
-    _, version = asyncio.run(program.run("--version", codes=range(256)))  # the first release lacks the option
-    if version.split()[1:2] != [PREVIOUS_RELEASE]:
+    if asyncio.run(program.read_release()) != PREVIOUS_RELEASE:
         raise SettingsError(
             f"{program.command[0]} is not release {PREVIOUS_RELEASE}: for an older one, leave out --to"
         )
     checks = partial(_run_check, program), partial(_run_check, current_program())
     network = load_network(settings.network_file)
-    roll_back(settings, network, confirmed, partial(list_settings_errors, settings, *checks))
+    for line in roll_back(settings, network, confirmed, partial(list_settings_errors, settings, *checks)):
+        make_console().print(line, markup=False)
     make_console().print(f"The store is ready for {PREVIOUS_RELEASE}, and needs no restore.")
     make_console().print("Next: `yakujo node install` of that release, and start the service.")
 
@@ -84,8 +87,11 @@ def _convert_for_any(settings: NodeSettings) -> None:
             "this network has begun to grow from one member, which some earlier releases do not support."
             f" {TO_PREVIOUS}"
         )
-    with closing(read_store(settings.data_folder / STORE_FILE, PREVIOUS_VERSION)) as store:
-        if obstacle := find_shared_firm(store, load_network_state(store, network).now, settings.sp):
+    with closing(read_store(settings.data_folder / STORE_FILE, READABLE_VERSION)) as store:
+        state = load_network_state(store, network)
+        if obstacles := list(iter_obstacles(store, state, settings.sp)):
+            raise StoreError("\n".join(("cannot go back to any earlier release:", *obstacles)))
+        if obstacle := find_shared_firm(store, state.now, settings.sp):
             raise StoreError(obstacle)
     aside = downgraded(settings.data_folder)
     make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)

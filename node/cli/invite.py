@@ -15,6 +15,7 @@ from node.consortium.network.act_descriptions import fingerprint
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Member
 from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.consortium.network_state.vote_checks import ReleaseLackingError
 from node.consortium.setup.cards import SetupError, load_card, validate_sp_name
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.ledger_section import update_ledger_section
@@ -95,6 +96,8 @@ def _check_invitation(state: NetworkState, inviter: str, sp: str, *, is_own: boo
     key = format_signing_key(Ed25519PrivateKey.generate().public_key())  # the node has none yet
     try:
         state.apply(inviter, AdmitMember(member=Member(sp=sp, signing_key=key, owner=inviter)), 0, date.min)
+    except ReleaseLackingError as error:
+        raise SetupError(f"{sp} cannot be added: {error}, and has run `yakujo node finalize`") from error
     except ActRejectedError as error:
         raise SetupError(f"{sp} cannot be added: {error}") from error
 

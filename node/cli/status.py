@@ -20,6 +20,7 @@ from node.reporting.inspection.disk_forecast import DiskStatus
 from node.reporting.inspection.processes import MATCH_WORKER
 from node.reporting.inspection.status import NodeStatus, read_node_status
 from node.reporting.inspection.store_reader import open_reader
+from node.reporting.inspection.upgrade_status import PendingUpgrade
 
 
 def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
@@ -77,7 +78,19 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
     _print_attention(console, found)
 
 
+def _print_upgrade(console: Console, upgrade: PendingUpgrade) -> None:
+    console.print(f"The upgrade to {upgrade.release} is not final. These wait until it is:")
+    table = Table(show_header=False, box=None, padding=(0, 0, 0, 1))
+    for protection in upgrade.waiting:
+        table.add_row(" -", protection)
+    console.print(table)
+    for advice in upgrade.iter_advice():
+        console.print(advice, markup=False)
+
+
 def _print_attention(console: Console, found: NodeStatus) -> None:
+    if found.upgrade is not None:
+        _print_upgrade(console, found.upgrade)
     for vote in found.votes:
         console.print(f"open vote {vote}. `yakujo network approve` votes for it", soft_wrap=True)
     for notice in found.market_notices:
@@ -98,7 +111,9 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
     waiting = f"{found.outbox} {'entry' if found.outbox == 1 else 'entries'}"
     return [
         ("node", f"{found.sp}, {running}"),
+        ("release", f"{found.release}{', the upgrade is not final' if found.upgrade else ''}"),
         *(found.host.lines if found.host else ()),
+        *([("other nodes", others)] if (others := _releases(found)) else []),
         ("processes", _processes(found)),
         ("network", found.network),
         ("times", f"in {clock.time_zone}"),
@@ -120,6 +135,14 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
         ("forecast", _forecast(found.disk)),
         *([("archive disk", f"{_disk(other)}; {_forecast(other)}")] if (other := found.archive_disk) else []),
     ]
+
+
+def _releases(found: NodeStatus) -> str:
+    return "\n".join(
+        f"{one.sp}, release {one.release or 'unknown'}{', not final' if one.is_upgrade_pending else ''}"
+        for one in (*found.members, *found.added_nodes)
+        if one.sp != found.sp
+    )
 
 
 def _redundancy(found: NodeStatus) -> str:

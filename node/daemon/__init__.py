@@ -21,6 +21,7 @@ While the node runs:
     reload, settings_diff                      load changed settings, all or none, and describe the changes
     book_updates, due_backups, day_cleanup     compare blotters, take backups, and delete a destroyed day's
                                                files
+    upgrade_finalizer                          makes an upgrade final, on command or after five business days
     usage_records                              keeps the counts for `yakujo status`
     link_alarms, port_alarms, replica_alarms   alarms about links, ports and other members' replicas
 

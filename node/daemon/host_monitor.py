@@ -1,7 +1,7 @@
 """Compare a member's two hosts with each other, for `yakujo status`, metrics and alarms.
 
 The hosts ask each other off the ledger, so a standby still publishes nothing. A report is not authenticated,
-and decides nothing: only the ledger does.
+and only the ledger decides who is active.
 """
 
 import asyncio
@@ -9,11 +9,12 @@ import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, Field, ValidationError
 
 from adapters.messages import CodedText
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.named_tasks import run_together
+from node.core.base.version import UNNUMBERED, read_release
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.alarms import sync_alarms
@@ -25,7 +26,9 @@ from node.operations.monitoring.connectivity import OUTAGE_SECONDS
 from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.clients.settings_digests import LoadedDigests
 from node.pipeline.publishing.host_state import read_active_host
+from node.pipeline.publishing.later_entries import find_first_skipped
 from node.pipeline.publishing.lease import HostLease
+from node.pipeline.publishing.upgrade_state import is_final
 from node.reporting.inspection.host_status import HostStatus, write_host_status
 
 ABSENT_SECONDS_MAX = 60.0
@@ -40,6 +43,7 @@ class HostReport(BaseModel):
     """One host's response to the other, or to another member.
 
     digests: of its settings, by part. behind_*: of a standby. other_silent_seconds: see HostStatus.
+    release: None up to 0.9.0. skipped_from: see HostStatus.
     """
 
     host: str
@@ -48,6 +52,8 @@ class HostReport(BaseModel):
     behind_blocks: int | None = None
     behind_seconds: float | None = None
     other_silent_seconds: float = 0.0
+    release: str | None = Field(default=None, pattern=r"^[0-9]{1,6}(\.[0-9]{1,6}){2}$")
+    skipped_from: int | None = None
 
 
 def host_address(sp: str, *, is_standby: bool = False) -> str:
@@ -114,6 +120,8 @@ class HostMonitor:
             behind_blocks=standby.behind_blocks if standby is not None else None,
             behind_seconds=round(standby.behind_seconds, 1) if standby is not None else None,
             other_silent_seconds=round(self._lease.timing.clock() - self._answered, 1),
+            release=read_release(),
+            skipped_from=self._store.read(find_first_skipped),
         )
 
     async def _poll(self) -> None:
@@ -149,8 +157,12 @@ class HostMonitor:
             behind_blocks=of_standby.behind_blocks if of_standby is not None else None,
             behind_seconds=of_standby.behind_seconds if of_standby is not None else None,
             settings_differ=self._differences(),
+            release=read_release(),
+            other_release=(other.release or UNNUMBERED) if other is not None else None,
+            skipped_from=of_standby.skipped_from if of_standby is not None else None,
         )
-        sync_alarms(connection, _ABOUT, {f"{_ABOUT}/{key}": text for key, text in self._alarms(status, now)})
+        alarms = (*self._alarms(status, now), *self._list_release_alarms(connection, status))
+        sync_alarms(connection, _ABOUT, {f"{_ABOUT}/{key}": text for key, text in alarms})
         return status
 
     def _differences(self) -> tuple[str, ...]:
@@ -158,6 +170,8 @@ class HostMonitor:
             return ()
         if self._other.digests.get("keys") != self._digests["keys"]:
             return ("keys",)  # the other digests depend on the signing key
+        if self._other.release != read_release():
+            return ()  # each release has settings of its own
         return tuple(sorted({part for part, _ in self._other.digests.items() ^ self._digests.items()}))
 
     def _alarms(self, status: HostStatus, now: float) -> Iterator[tuple[str, CodedText]]:
@@ -181,3 +195,17 @@ class HostMonitor:
             yield "roles", CodedText("alarm_standby_roles")
         if not is_active and not status.epoch:
             yield "disabled", CodedText("alarm_takeover_impossible")
+
+    def _list_release_alarms(
+        self, connection: sqlite3.Connection, status: HostStatus
+    ) -> Iterator[tuple[str, CodedText]]:
+        own, other, is_active = status.release, status.other_release, status.role == "active"
+        active, standby = (own, other) if is_active else (other, own)
+        is_unnumbered = is_active and other == UNNUMBERED
+        if status.skipped_from is not None:
+            yield "skipped", CodedText("alarm_skipped_later", release=standby, position=status.skipped_from)
+        # Such a release neither reports what it skips nor refuses to take over.
+        elif is_unnumbered and is_final(connection, self._sp):
+            yield "skipped", CodedText("alarm_standby_outdated", active=active, standby=standby)
+        elif other not in (None, own):
+            yield "release", CodedText("alarm_standby_release", active=active, standby=standby)

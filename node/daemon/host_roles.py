@@ -31,6 +31,7 @@ from node.daemon.standby import Standby
 from node.daemon.standby_commands import StandbyCommands
 from node.daemon.startup import LedgerAttachment
 from node.daemon.takeover_hooks import before_serving, record_handlers
+from node.daemon.upgrade_finalizer import forget_awaited_hosts
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
 from node.pipeline.clients.settings_digests import LoadedDigests
@@ -124,6 +125,7 @@ class HostRoles:
         folder = self.current().data_folder
         (folder / KNOWN_FILE).unlink(missing_ok=True)  # it describes the active role
         Roster(folder).forget_records()
+        await self.store.write(forget_awaited_hosts)
         commands = StandbyCommands(self.current, self.apply_settings, self.ring, self.store, self.ledger)
         async with asyncio.TaskGroup() as group:
             orders = group.create_task(serve_requests(folder, commands.answer), name="orders")

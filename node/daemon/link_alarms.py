@@ -5,7 +5,7 @@ import sqlite3
 from collections.abc import Mapping
 from functools import partial
 
-from adapters.link import AlertLink, Link, MonitoredLink
+from adapters.link import AlertLink, Link, MonitoredLink, implements
 from adapters.messages import CodedText
 from node.core.store.alarms import raise_alarm, sync_alarms
 from node.core.store.store import Store
@@ -24,7 +24,7 @@ async def watch_links(
     loop = asyncio.get_running_loop()
     settled = loop.time() + SOON_SECONDS
     while True:
-        watched = [link for link in links.values() if isinstance(link, MonitoredLink)]
+        watched = [link for link in links.values() if implements(link, MonitoredLink)]
         faults = [one.faults() for one in (*watched, keyrings) if one is not None]
         found = {
             f"{_ABOUT}{about}": CodedText("alarm_link", fault=text)
@@ -53,7 +53,7 @@ async def _pause(links: Mapping[str, Link], keyrings: ClientKeyrings | None, sec
     end = loop.time() + seconds
     await asyncio.sleep(min(seconds, NEWS_SECONDS))
     while (left := end - loop.time()) > 0:
-        if any(isinstance(link, AlertLink) and link.has_new_faults() for link in links.values()):
+        if any(implements(link, AlertLink) and link.has_new_faults() for link in links.values()):
             return
         if keyrings is not None and keyrings.has_new_faults():
             return

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from adapters.clock import epoch_seconds
-from adapters.link import CheckableLink, Link, LinkFinding
+from adapters.link import CheckableLink, Link, LinkFinding, implements
 from adapters.openpgp.gpg import OpenPgpUnusableError
 from adapters.openpgp.settings import OpenPgpSettings
 from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
@@ -36,7 +36,7 @@ async def check_links(settings: NodeSettings) -> list[tuple[str, LinkFinding]]:
 
 
 async def _check_peer(link: Link | None, client: str) -> Sequence[LinkFinding]:
-    if not isinstance(link, CheckableLink):
+    if not implements(link, CheckableLink):
         return ()
     try:
         async with asyncio.timeout(CHECK_SECONDS_MAX):

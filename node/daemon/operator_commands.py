@@ -13,7 +13,7 @@ from pydantic import BaseModel, ConfigDict
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
-from adapters.link import SessionCommandError, SessionLink
+from adapters.link import SessionCommandError, SessionLink, implements
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.event_fanout import EventFanout
@@ -22,11 +22,13 @@ from node.core.base.requests import queue_request, send_request, serve_requests
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger
 from node.core.store.archived_days import ArchivedDayError
+from node.core.store.internal_errors import keep_running
 from node.core.store.store import Store
 from node.daemon.move_context import MoveContext
 from node.daemon.move_service import COMPLETE_MOVE, PREPARE_MOVE, MoveService
 from node.daemon.reload import OperatorResult, SettingsReloader
 from node.daemon.retries import FailedWorkRetrier
+from node.daemon.upgrade_finalizer import UpgradeFinalizer
 from node.operations.firm_move.channel import MoveChannel
 from node.pipeline.clients.client import Client
 from node.pipeline.contracts.rejected_resends import RejectedResender, RewriteError
@@ -45,6 +47,8 @@ DISMISS = "dismiss"
 RELEASE = "release replayed"
 TAKE_OVER = "take over"
 FETCH_SETTINGS = "fetch settings"
+FINALIZE = "finalize upgrade"
+HOLD_UPGRADE = "hold upgrade"
 KEPT = 20
 
 
@@ -104,7 +108,10 @@ def build_command_handler(
     channel = MoveChannel(settings.sp, handlers.network_state, ring, ledger)
     node = MoveContext(handlers.network_state, ring, serving, reloading, channel, changed, replica.caught_up)
     redelivery, moving = Redelivery(serving.store, handlers, changed), MoveService(node, changed.add())
-    return OperatorCommandHandler(settings, reloading, serving, redelivery, retrying, moving=moving)
+    upgrade = UpgradeFinalizer(settings, handlers, serving.store, ledger, replica.caught_up, changed)
+    return OperatorCommandHandler(
+        settings, reloading, serving, redelivery, retrying, moving=moving, upgrade=upgrade
+    )
 
 
 def request_reload(settings: NodeSettings) -> None:
@@ -125,6 +132,7 @@ class OperatorCommandHandler:
         retrying: FailedWorkRetrier,
         *,
         moving: MoveService,
+        upgrade: UpgradeFinalizer,
     ) -> None:
         self.last: deque[OperatorAction] = deque(maxlen=KEPT)
         self._folder = settings.data_folder
@@ -133,6 +141,7 @@ class OperatorCommandHandler:
         self._redelivery = redelivery
         self._retrying = retrying
         self._moving = moving
+        self._upgrade = upgrade
 
     async def run(self) -> None:
         """Retry the work that was set aside, and handle commands until cancelled."""
@@ -142,7 +151,10 @@ class OperatorCommandHandler:
             ("retries", self._retrying.run_once()),
             ("awaited files", self._retrying.watch_day_files()),
         )
-        await run_together((("moves", self._moving.run()), ("orders", orders), *retries))
+        upgrade = keep_running(self._folder, "upgrade", self._upgrade.run)
+        await run_together(
+            (("moves", self._moving.run()), ("upgrade", upgrade), ("orders", orders), *retries)
+        )
 
     async def _answer(self, question: bytes) -> bytes:
         order = OperatorCommand.model_validate_json(question)
@@ -168,6 +180,8 @@ class OperatorCommandHandler:
             outcome = await self._retrying.dismiss(order.reference)
         elif order.word in (PREPARE_MOVE, COMPLETE_MOVE):
             outcome = await self._moving.advance(order.word, order.reference, order.number)
+        elif order.word in (FINALIZE, HOLD_UPGRADE):
+            outcome = await self._upgrade.decide(order.reference.split(), is_final=order.word == FINALIZE)
         elif order.word in (TAKE_OVER, FETCH_SETTINGS):
             outcome = OperatorResult(refused=("this host is not a standby: run the command on the standby",))
         else:
@@ -196,7 +210,7 @@ class OperatorCommandHandler:
         return OperatorResult(done=(f"{about}: {what} will be resent", *notes))
 
     async def _order(self, order: OperatorCommand) -> OperatorResult:
-        found = [link for link in self._serving.links.values() if isinstance(link, SessionLink)]
+        found = [link for link in self._serving.links.values() if implements(link, SessionLink)]
         link = next((link for link in found if order.client in {s.client for s in link.status()}), None)
         about = f"client {order.client}"
         if link is None:

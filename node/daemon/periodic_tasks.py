@@ -16,11 +16,10 @@ import structlog
 
 from adapters.clock import epoch_microseconds, monotonic
 from node.consortium.encryption.chain_repair import ChainMonitor
-from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network.network_file import delegation_id
 from node.core.base.named_tasks import run_together
 from node.core.keys.keyring import KeyRing
-from node.core.ledger.entry import ActEntry, DayKeysEntry
+from node.core.ledger.entry import DayKeysEntry
 from node.core.store.decided_table import awaiting_counterparty
 from node.core.store.due_marks import list_lanes
 from node.core.store.outcome_table import count_allocations
@@ -30,7 +29,7 @@ from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.publishing import workload
-from node.pipeline.publishing.outbox import is_queued, queue_public
+from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
@@ -95,7 +94,6 @@ class PeriodicTasks:
         self._cleanup = DayCleanup(handlers, ring, store, data_folder)
         self._waiting_since: dict[int, float] = {}
         self._announced_until: dict[bytes, datetime.date] = {}
-        self._announced_versions: tuple[str, ...] | None = None
 
     async def run(self) -> None:
         """Run all periodic tasks until cancelled."""
@@ -171,23 +169,11 @@ class PeriodicTasks:
             await asyncio.sleep(self._pace.announce)
 
     async def _announce_contracts(self) -> None:
+        announce = self._handlers.own.announcements.announce_versions
         while True:
-            await self._store.write(self._queue_installed)
+            await self._store.write(partial(announce, ids=self._handlers.deferral.versions.ids))
             self._queued.set()
             await asyncio.sleep(self._pace.announce)
-
-    def _queue_installed(self, connection: sqlite3.Connection) -> None:
-        """Queue the ids of this node's matching versions, unless they are already announced."""
-        ids, network_state = self._handlers.deferral.versions.ids, self._handlers.network_state
-        if ids in (
-            network_state.installed.get(self._sp),
-            self._announced_versions,
-        ) or not network_state.is_member(self._sp):
-            return
-        entry = ActEntry(encode_act(InstalledContracts(contracts=ids)))
-        if not is_queued(connection, entry):
-            queue_public(connection, entry)
-        self._announced_versions = ids
 
     async def _destroy_days(self) -> None:
         clean = partial(self._cleanup.run, self._pace.look)

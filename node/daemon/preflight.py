@@ -67,6 +67,7 @@ from node.onboarding.new_client.guessed_codes import (
 from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
+from node.operations.upgrade.trial_report import ClientCoverage
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.exposed_clients import read_exposed_clients
 from node.pipeline.clients.links import NullRejectionHandler, build_links
@@ -108,8 +109,14 @@ class PreflightCheck(OutputModel):
     text: str
 
 
-async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
-    """Run all checks that are possible before a node starts."""
+class CoverageCheck(PreflightCheck):
+    """The check that says how much of one client's recent work was tried."""
+
+    coverage: ClientCoverage
+
+
+async def run_preflight(settings: NodeSettings, *, tries_all: bool = False) -> list[PreflightCheck]:
+    """Run all checks that are possible before a node starts. tries_all: all recent work, not a sample."""
     try:
         require_sqlite()
     except SqliteTooOldError as error:
@@ -141,8 +148,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     checks += [_warning("custodians", one) for one in _check_custodians(settings, network_state)]
     for is_warning, text in describe_needs(settings, network_state):
         checks.append(_warning("profiles", text) if is_warning else _ok("profiles", text))
-    for is_warning, text in describe_trial(settings, network):
-        checks.append((_warning if is_warning else _ok)("recent work", text))
+    checks += _check_recent_work(settings, network, tries_all=tries_all)
     checks += _catch_os_error("page", _page(settings, network_state))
     checks += _ports(settings)
     checks += _catch_os_error("data", _disk(settings))
@@ -153,6 +159,17 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     checks += _names(settings)
     checks += _catch_os_error("old days", check_destinations(settings))
     return checks
+
+
+def _check_recent_work(
+    settings: NodeSettings, network: Network, *, tries_all: bool
+) -> Iterator[PreflightCheck]:
+    for is_warning, text, coverage in describe_trial(settings, network, tries_all=tries_all):
+        verdict = CheckSeverity.WARNING if is_warning else CheckSeverity.OK
+        if coverage is None:
+            yield PreflightCheck(subject="recent work", verdict=verdict, text=text)
+        else:
+            yield CoverageCheck(subject="recent work tried", verdict=verdict, text=text, coverage=coverage)
 
 
 def _catch_os_error(subject: str, found: Iterator[PreflightCheck]) -> Iterator[PreflightCheck]:

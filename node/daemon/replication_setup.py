@@ -6,7 +6,7 @@ from datetime import date
 from functools import partial
 from pathlib import Path
 
-from adapters.link import GroupingLink, Link, StagingLink
+from adapters.link import GroupingLink, Link, StagingLink, implements
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
@@ -50,7 +50,7 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
         found = list_file_groups(serving.with_current_clients(settings), ring.keys.institutions)
         return {group.name: group for group in found if settings.standby or group.name != PEOPLE}
 
-    staging = {kind: link for kind, link in serving.links.items() if isinstance(link, StagingLink)}
+    staging = {kind: link for kind, link in serving.links.items() if implements(link, StagingLink)}
     replication = LedgerReplication(
         settings.sp,
         serving.store,
@@ -75,9 +75,9 @@ def build_replication(  # noqa: PLR0917 - the parts built by `serve`
 
 def _connect_links(links: Iterable[Link], replication: LedgerReplication) -> None:
     for link in links:
-        if isinstance(link, StagingLink):
+        if implements(link, StagingLink):
             link.replicate_with(replication.wait_with_files)
-        if isinstance(link, GroupingLink):
+        if implements(link, GroupingLink):
             link.acknowledge_after(replication.wait)
 
 

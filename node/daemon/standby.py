@@ -17,6 +17,7 @@ from node.pipeline.publishing.host_state import (
     read_active_host,
     read_last_number,
 )
+from node.pipeline.publishing.later_entries import find_first_skipped
 from node.pipeline.publishing.lease import LeaseTiming
 from node.pipeline.publishing.takeover import SignedTakeover, find_takeover_obstacle, sign_takeover
 from node.pipeline.replica.replica import Replica
@@ -73,8 +74,10 @@ class Standby:
         while True:
             self._observe()
             is_over = self._timing.clock() - self._last_seen >= self._timing.seconds + self._timing.margin
+            # Its takeover may have crossed an entry of a later release.
             if self._active.name == self._settings.host and is_over:
-                return
+                if self._store.read(find_first_skipped) is None:
+                    return
             await asyncio.sleep(self._timing.look)
 
     def _observe(self) -> None:

@@ -11,8 +11,8 @@ terms           resolves, completes and checks the terms of a mapped trade
 writers         completes and checks instructions, answers and copies
 tables          reads tables of trades in a firm's own layout
 clients         a client's settings, mappings and rights; parses its messages
-outbound        writes, queues, delivers and resends answers and copies
 ssis            keeps firms' standing settlement instructions (SSIs)
+outbound        writes, queues, delivers and resends answers and copies
 settlement      instructs custodians, and tracks their answers
 statements      turns the new lines of custodians' statements into answers
 guests          counterparties that have not joined: private records and automatic admission

@@ -41,6 +41,7 @@ from functools import cache
 import pytest
 from scenes.trading.trades import BROKER, INVESTOR, MORNING, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
     AdmittedMessage,
@@ -50,7 +51,7 @@ from canonical.contracts.matching.v6.admission import (
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.draft import store_drafts
-from canonical.contracts.matching.v6.drafts import DraftHandler
+from canonical.contracts.matching.v6.earlier.drafts import LikenessHandler
 from canonical.contracts.matching.v6.effects import Effects
 from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.pending import Request, list_requests
@@ -90,6 +91,7 @@ RULES = {
     "auto_affirm": {"agreeing": {"auto_affirm": True}},
     "trust_bank": {"agreeing": {"trust_bank_affirms": True}},
     "near_amounts": {"compare": {"fund": dict.fromkeys(("commission", "net"), WITHIN_FIVE)}},
+    "near_quantity": {"compare": {"fund": {"quantity": WITHIN_FIVE}}},
     "near_price": {"compare": {"block": {"price": WITHIN_FIVE}, "fund": {"price": WITHIN_FIVE}}},
     "speaks_first": {"agreeing": {"own_figures_first": True}},
     "any_price": {"compare": {"block": {"price": "NUFM"}}},
@@ -139,7 +141,8 @@ class TableBook(Book):
     def __init__(self, text: str) -> None:
         self.items = _parse(text)
         chosen = self.items.pop("rules", _Item())
-        rules, version = _build_rules(frozenset(chosen.states)), int(chosen.words.get("version", 8))
+        rules = _build_rules(frozenset(chosen.states))
+        version = int(chosen.words.get("version", NEWEST.removeprefix("matching/")))
         self.replica, self.outcomes = Replica(contract=f"matching/{version}", rules=rules), ()
         entry = Entry(len(self.items), self.submission(list(self.items)[-1]), MORNING)
         self.context = Context(entry, rules, "c" * 64, version=version)
@@ -232,9 +235,9 @@ def decide(guard: Callable[[], object]) -> object:
         return error.problems[0].rule
 
 
-def open_handler(book: TableBook) -> DraftHandler:
+def open_handler(book: TableBook) -> LikenessHandler:
     """Return the handler of the next entry's change requests."""
-    return DraftHandler(book, book.context, Effects())
+    return LikenessHandler(book, book.context, Effects())
 
 
 def play(text: str) -> TableBook:

@@ -395,7 +395,10 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
     "crossing amendments": lambda p: (
         (p.statuses[0] == "MISM" and p.is_rejected("answer that first")) or p.is_rejected("other funds")
     ),
-    "confirmed twice": lambda p: p.is_rejected("is agreed already") and p.statuses[0] != "rejection",
+    "confirmed twice": lambda p: (
+        (p.is_rejected("is agreed already") or p.is_rejected("asks to cancel a similar trade"))
+        and p.statuses[0] != "rejection"
+    ),
     "amendment by message": amends_one_message,
     "several requests": lambda p: p.request is not None and p.statuses == ("rejection", "CREQ"),
     "cancelled fund": lambda p: (

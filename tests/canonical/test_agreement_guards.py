@@ -185,8 +185,9 @@ def test_an_amended_running_total_is_about_its_fund(text, expected):
 
 
 @cases(
-    "report & fund F1:500, fund2",
+    "rules version=8; report & fund F1:500, fund2",
     expect=True,
+    version_9=("rules version=9", False),
     fully_allocated=("fund F1:600", False),
     replaces_all_its_messages=("fund2 absent", False),
 )

@@ -158,12 +158,17 @@ class Script:
         assert not due or self.nets == due, "wrong amounts"
 
 
-SCRIPTS = list(product(STYLES, ("replace", "cancel and new"), ("", "first", "latest")))
+# From matching/9 on, a changed fund that names no block is no request, but an open confirmation.
+SCRIPTS = [
+    (style, correction, cites, contract)
+    for style, correction, cites in product(STYLES, ("replace", "cancel and new"), ("", "first", "latest"))
+    for contract in ("matching/7", "matching/8", NEWEST)
+    if contract != NEWEST or cites or style in ("AS", "MT515")
+]
 
 
 @pytest.mark.heavy
-@pytest.mark.parametrize("contract", ["matching/7", NEWEST])
-@pytest.mark.parametrize(("style", "correction", "cites"), SCRIPTS)
+@pytest.mark.parametrize(("style", "correction", "cites", "contract"), SCRIPTS)
 def test_the_record_is_what_both_parties_last_meant(style: str, correction: str, cites: str, contract: str):
     scripts = list(product(MOVES, repeat=3))
     for moves in random.Random(style + correction + cites).sample(
@@ -360,8 +365,9 @@ def test_a_repetition_of_a_second_report_replaces_no_cancelled_confirmation():
 
 
 @pytest.mark.parametrize("style", ["AK", "MT515", "AS late AK"])
-def test_refusing_the_new_confirmation_renews_the_cancellation(style: str):
-    script = Script(style, "cancel and new")
+@pytest.mark.parametrize(("cites", "contract"), [("", "matching/8"), ("first", NEWEST)])
+def test_refusing_the_new_confirmation_renews_the_cancellation(style: str, cites: str, contract: str):
+    script = Script(style, "cancel and new", cites, contract)
     [cancellation] = script.state("A", {})
     [new] = script.state("A", {"A": Fund(100, 1010)})
     script.send(answer("manager", new, agreed=False))
@@ -371,7 +377,7 @@ def test_refusing_the_new_confirmation_renews_the_cancellation(style: str):
 
 
 def test_one_fund_is_corrected_in_two_blocks_at_once():
-    script, second = Script("AK", "replace"), {"price": "1010"}
+    script, second = Script("AK", "replace", contract="matching/8"), {"price": "1010"}
     script.nets = {}
     script.send(figures("J2", ["A 600 commission=500", "B 400 commission=500"], **second))
     script.send(single("K", "A 600 commission=500", **second))

@@ -12,10 +12,12 @@ from canonical.contracts.matching.v6 import (
     consent,
     contract,
     draft,
-    draft_claims,
+    draft_gaps,
     needless,
     parts,
 )
+from canonical.contracts.matching.v6.earlier import attribution as likeliest
+from canonical.contracts.matching.v6.earlier import draft_claims
 from canonical.message import Role
 
 
@@ -297,7 +299,7 @@ def test_both_firms_remove_a_fund(text, expected):
 
 
 @cases(
-    "single, single2, fill, fill2 1100 replaces=fill requested & allocation; single3 new",
+    "rules version=8; single, single2, fill, fill2 1100 replaces=fill requested & allocation; single3 new",
     expect=True,
     lowered=("fill2 900", False),
     unchanged=("fill2 1000", False),
@@ -320,7 +322,7 @@ def test_a_raised_report_makes_room_for_a_fund(text, expected):
 def test_a_block_rebooks_what_a_consent_has_left(text, expected):
     book = play(text)
     left = open_handler(book)._try_out(book["figures"], [book.change("cancel")]).get(book["figures"].id)
-    assert draft_claims._find_consented(book["figures"], left, book.statement()) == expected
+    assert draft_gaps._find_consented(book["figures"], left, book.statement()) == expected
 
 
 @cases(
@@ -331,7 +333,7 @@ def test_a_block_rebooks_what_a_consent_has_left(text, expected):
 )
 def test_a_trade_expects_a_fund_again(text, expected):
     book = play(text)
-    claims = attribution._list_claims(book, book["report"], book.statement())
+    claims = attribution.list_claims(book, book["report"], book.statement())
     assert [claim.priority.name for claim in claims] == expected
 
 
@@ -345,7 +347,7 @@ def test_a_trade_expects_a_fund_again(text, expected):
 )
 def test_a_trade_awaits_a_single_confirmation(text, expected):
     book = arrange(text)
-    assert attribution._awaits(book, book["notice"], "jasdec:F1") is expected
+    assert likeliest._awaits(book, book["notice"], "jasdec:F1") is expected
 
 
 @cases(

@@ -3,14 +3,15 @@
 from guard_tables import arrange, cases, decide, name_sides, open_handler, play
 
 from canonical.contracts.matching.v6 import (
-    attribution,
-    draft_claims,
+    draft_gaps,
     implied_consent,
     pending,
     references,
     responses,
     twins,
 )
+from canonical.contracts.matching.v6.earlier import attribution as likeliest
+from canonical.contracts.matching.v6.earlier import draft_claims
 from canonical.message import Role
 
 
@@ -299,15 +300,18 @@ def test_a_consent_overrules_the_firms_own_draft(text, expected):
     accepted_after_withdrawal=("cancel2 cancel; consent cancel", "unknown_reference"),
     cancelled_too=("consent cancel; cancel2 figures", ""),
     trust_bank_affirms_late=("consent cancel; bank report", "unknown_reference"),
-    accepted_with_a_rebooking=("report2 price=101; consent cancel", "CREQ"),
-    accepted_with_another_trade=("report2 F1:1; consent cancel", "CANA NMAT"),
-    refused_with_another_trade=("report2 F1:1; consent cancel no", "MAGR NMAT"),
+    accepted_with_a_rebooking=("report2 F1:600 F2:300; consent cancel", "CREQ"),
+    accepted_with_a_likely_one=("rules version=8; report2 price=101; consent cancel", "CREQ"),
+    accepted_with_another_trade=("rules version=8; report2 F1:1; consent cancel", "CANA NMAT"),
+    refused_with_another_trade=("rules version=8; report2 F1:1; consent cancel no", "MAGR NMAT"),
+    accepted_beside_an_open_one=("report2 price=101; consent cancel", "CANA"),
+    refused_beside_an_open_one=("report2 price=101; consent cancel no", "MAGR"),
     refused_with_other_funds=("report2 F3:999 F4:1; consent cancel no", "MAGR NMAT"),
     fallen_rebooking_is_affirmed=(
-        "report2 price=101; consent cancel no; affirm report2",
+        "report2 F1:600 F2:300; consent cancel no; affirm report2",
         "unknown_reference",
     ),
-    fallen_rebooking_is_rejected=("report2 price=101; consent cancel no; affirm report2 no", ""),
+    fallen_rebooking_is_rejected=("report2 F1:600 F2:300; consent cancel no; affirm report2 no", ""),
     rebooked_as_an_open_trade=("report2 price=101; figures2 price=101; cancel2 figures", "CANA"),
 )
 def test_the_answers_to_a_cancellation(text, expected):
@@ -338,7 +342,13 @@ def test_a_new_block_may_stand_for_one_that_is_being_cancelled(text, expected):
     amended_and_agreed=("report agreed", "not_allowed"),
     amended_with_other_quantities=("report agreed; report2 F1:1000", None),
     amended_and_cited=("report agreed; report2 F1:1000 cites=allocation", "not_allowed"),
-    pending_amendment=("allocation, fund F3:1000 requested; report2 F3:1000", "not_allowed"),
+    pending_amendment=("report, single3 F3:1000 requested; report2 F3:1000", "not_allowed"),
+    investors_request=("allocation, fund F3:1000 requested; report2 F3:1000", None),
+    investors_in_version_8=(
+        "rules version=8; allocation, fund F3:1000 requested; report2 F3:1000",
+        "not_allowed",
+    ),
+    amended_and_changing=("report agreed, cancel report requested", None),
     never_amended=("allocation absent; report & allocation2 agreed", None),
 )
 def test_an_affirmation_does_not_double_a_trade(text, expected):
@@ -420,7 +430,7 @@ def test_the_agreed_sides_that_a_fund_may_change(text, expected):
 )
 def test_the_broker_tries_a_refused_change_again(text, expected):
     book = play(text)
-    claim = attribution.find_claim(book, book.admitted("single3"))
+    claim = likeliest.find_claim(book, book.admitted("single3"))
     assert (claim and claim.replaces) == expected
 
 
@@ -433,5 +443,5 @@ def test_the_broker_tries_a_refused_change_again(text, expected):
 )
 def test_a_statement_follows_the_only_one_of_its_kind(text, expected):
     book = arrange(text)
-    found = draft_claims._find_predecessor(book["allocation"], book.statement())
+    found = draft_gaps._find_predecessor(book["allocation"], book.statement())
     assert (found and found.source.reference) == expected

@@ -7,6 +7,7 @@ from pydantic import ValidationError
 from scenes.trading.order_desks import Desks
 from scenes.trading.trades import BROKER, INVESTOR, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.message import Role
 from canonical.rules import Rules
 from canonical.rules.versioned import list_matching8_settings
@@ -19,7 +20,7 @@ TARIFF = {  # a commission of 1, and a fee of 0.21
 }
 
 
-def build_desks(contract="matching/8", holds="investor", by_kind=None, rules=None, **fund):
+def build_desks(contract=NEWEST, holds="investor", by_kind=None, rules=None, **fund):
     fund = {"fees": CENT, "net": DOLLAR} | fund
     fund = {name: one if isinstance(one, str) else one | {"holds": holds} for name, one in fund.items()}
     return Desks(contract, currency="USD", compare={"fund": fund, "fees_by_kind": by_kind}, **rules or {})

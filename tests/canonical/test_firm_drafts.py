@@ -1,7 +1,7 @@
-"""Under matching/8 both firms may change an agreed trade at once, and saying it again is no error."""
+"""From matching/8 on, both firms may change an agreed trade at once, and saying it again is no error."""
 
 import pytest
-from scenes.settlement.release_checks import iter_agreements
+from draft_conversation import Conversation, accept, affirm
 from scenes.trading.amended_trades import (
     FREE_A,
     FREE_B,
@@ -20,60 +20,12 @@ from scenes.trading.amended_trades import (
     single,
     state,
 )
-from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.contracts import FORGET, NEWEST
-from canonical.contracts.facade import change_key
-from canonical.rules import Rules
 
 AGREED = [figures("J"), report("S")]
 AMENDED = (600_000, 400_440)
 UNLINKED = {"links": {}}
-
-
-class Conversation:
-    """Plays steps. live: the net amounts of each trade that is agreed. last: the last entry's outcomes."""
-
-    def __init__(self, *steps: Step, contract: str = NEWEST, **rules: object) -> None:
-        self.replica = Replica(stored=True, contract=contract, rules=Rules.model_validate(rules))
-        self.accepted, self.live, self.revisions = [], {}, 0
-        self.play(*steps)
-
-    def play(self, *steps: Step, is_rejected: bool = False, **changed: object) -> "Conversation":
-        """Send each step. changed: fields to set in its messages."""
-        for step in steps:
-            messages = (message(one).model_copy(update=changed) for one in step.messages)
-            entry = submission(BROKER if step.party == "broker" else INVESTOR, *messages)
-            self.last = self.replica.apply(entry)
-            assert (self.last[0].kind == "rejection") is is_rejected, self.last[0]
-            assert not any(
-                one.check() for one in iter_agreements(self.replica, self.accepted, entry, self.last)
-            )
-            for result in self.last[1:]:
-                if result.agreed:
-                    self.live[result.trade] = tuple(one.figures.net.amount for one in result.agreed.parts)
-                    self.revisions += 1
-                elif result.status not in ("MAGR", "CREQ"):
-                    self.live.pop(result.trade, None)
-        return self
-
-    @property
-    def nets(self) -> list[list[int]]:
-        """The net amounts of each agreed trade, the largest first."""
-        return sorted(sorted(one, reverse=True) for one in self.live.values())
-
-    @property
-    def is_pending(self) -> bool:
-        """Whether any trade has a request."""
-        return any(key.startswith(change_key("")) for key in self.replica.state)
-
-
-def affirm(reference: str) -> Step:
-    return Step("manager", [{"affirmation": f"U{reference}", "answers": reference, "affirmed": True}])
-
-
-def accept(reference: str) -> Step:
-    return Step("broker", [{"allocation_response": f"P{reference}", "answers": reference, "agreed": True}])
 
 
 BROKERS_WAYS = {
@@ -160,18 +112,20 @@ def test_affirming_a_rebooked_confirmation_amends_its_trade():
     assert (talk.nets, talk.is_pending) == ([list(AMENDED)], False)
 
 
-def test_affirming_an_unrelated_trade_cancels_nothing():
+@pytest.mark.parametrize(("contract", "beside"), [("matching/8", []), (NEWEST, [[45_049]])])
+def test_affirming_an_unrelated_trade_cancels_nothing(contract: str, beside: list):
     other = report("S2", ["A 50"], quantity="50", price="900", **UNLINKED)
-    talk = Conversation(report("S", **UNLINKED), affirm("S"), cancel("broker", "S"), other, affirm("S2"))
-    assert (talk.nets, talk.is_pending) == ([list(USUAL)], True)
+    talk = Conversation(report("S", **UNLINKED), affirm("S"), cancel("broker", "S"), contract=contract)
+    assert (talk.play(other, affirm("S2")).nets, talk.is_pending) == ([*beside, list(USUAL)], True)
     assert talk.play(answer("manager", "XS")).nets == [[45_049]]
 
 
-def test_a_new_trade_outlives_the_cancellation_before_it():
+@pytest.mark.parametrize(("contract", "statuses"), [("matching/8", ["CANA", "NMAT"]), (NEWEST, ["CANA"])])
+def test_a_new_trade_outlives_the_cancellation_before_it(contract: str, statuses: list[str]):
     other = {"funds": ["A 50"], "quantity": "50", "price": "900", **UNLINKED}
-    talk = Conversation(figures("J", **UNLINKED), report("S", **UNLINKED), cancel("broker", "S"))
-    talk.play(report("S2", **other), answer("manager", "XS"))
-    assert [one.status for one in talk.last[1:]] == ["CANA", "NMAT"]
+    talk = Conversation(figures("J", **UNLINKED), report("S", **UNLINKED), contract=contract)
+    talk.play(cancel("broker", "S"), report("S2", **other), answer("manager", "XS"))
+    assert [one.status for one in talk.last[1:]] == statuses
     assert talk.play(figures("J2", **other)).nets == [[45_049]]
 
 

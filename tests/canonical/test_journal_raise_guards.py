@@ -1,4 +1,4 @@
-"""Affirmations that raise or add a fund, and refused rebookings, with a model-written row for each clause.
+"""Affirmations that raise, add or revive a fund, and refused rebookings: a model-written row per clause.
 
 `journal_notation` explains the texts.
 """
@@ -134,6 +134,23 @@ def test_an_added_fund_has_no_stated_figures():
     assert (conflict.agreed.line.fund, conflict.stated) == ("C", None)
 
 
+OVERRULED = "J; J2 B:400; S A:6000 B:400; affirm S J J2"
+ACCEPTED = "J3 B:300 replaces=J2 request; S2 A:6000 B:300; match S2 J J3"
+
+
+@deals(
+    a_quantity=(f"{OVERRULED}; {ACCEPTED}", OTHER),
+    a_price=("J; S price=110; affirm S J; S2 price=110 replaces=S; match S2 J", OTHER),
+    a_deliberate_affirmation=(f"{OVERRULED} deliberate; {ACCEPTED}", f"{OTHER} answer"),
+    a_users=(f"{OVERRULED} staff; {ACCEPTED}", ""),
+    a_user_has_accepted_it_since=(f"{OVERRULED}; affirm S J J2 staff; {ACCEPTED}", ""),
+    the_matching_has_compared_a_later_line=(f"{OVERRULED}; J4 A:5999 replaces=J; match S J4 J2", ""),
+)
+def test_affirmed_figures_never_become_the_firms_own(text, expected):
+    """The last record names the allocation, but no longer the affirmation that has overruled it."""
+    assert describe_conflicts(text) == expected
+
+
 BY_FUND = "J A:600 B:400; S; S2 B:400; S9 A:600 B:400 reply; match S9 S S2 J"
 REBOOKED = f"{BY_FUND}; cancel S2 request; S3 B:400 net=40500 request; refuse S3 reply"
 REFUSED = "refused broker show"
@@ -171,3 +188,31 @@ def test_a_refused_rebooking_is_shown_after_its_fund_has_left(text, expected):
 )
 def test_every_message_is_listed_and_those_tied_to_the_trade_come_first(text, expected):
     assert [(one.reference, one.is_tied) for one in list_conflicts(text, "T1")] == expected
+
+
+GIVEN_UP = f"{MATCHED}; cancel J request; end"
+REVIVED = f"{GIVEN_UP}; S2 price=110; affirm S2 T2"
+
+
+@deals(
+    another_price=(REVIVED, "cancelled J T2"),
+    ten_times_the_shares=(f"{GIVEN_UP}; S2 A:6000; affirm S2 T2", "cancelled J T2"),
+    a_link_without_the_setting=(f"{REVIVED} undeclared", "cancelled J show T2"),
+    a_deliberate_affirmation=(f"{REVIVED} deliberate", "cancelled J show T2"),
+    a_users=(f"{REVIVED} staff", ""),
+    the_firm_allocates_it=(f"{REVIVED}; J2 price=110", ""),
+    it_has_and_then_consents=(
+        f"{GIVEN_UP}; J2 price=110; S2 price=110; affirm S2 J2 T2; S3 price=120 replaces=S2; affirm S3 T2",
+        "",
+    ),
+    it_followed_the_broker=(f"{MATCHED}; cancel J ends; S2 price=110; affirm S2 T2", ""),
+    it_was_affirmed_before=(f"{MATCHED}; S2 price=110; affirm S2 T2; cancel J request; end", ""),
+    another_order=(
+        "J order=O1; S; match S J; cancel J request; end; S2 price=110 order=O2; affirm S2 T2",
+        "",
+    ),
+    a_sale=(f"{GIVEN_UP}; S2 price=110 sell; affirm S2 T2", ""),
+    the_broker_had_cancelled=(f"{MATCHED}; cancel S request; end; J2 price=110; affirm J2 T2", ""),
+)
+def test_an_affirmation_never_overrules_the_firms_cancellation_in_silence(text, expected):
+    assert describe_conflicts(text) == expected

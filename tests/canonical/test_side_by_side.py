@@ -5,7 +5,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from scenarios import FOLDER, actual, replica_of, steps
+from scenarios import FOLDER, actual, first_version_of, replica_of, steps
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 from side_by_side import CORRECTIONS, list_figures, name_correction, play
 
@@ -37,6 +37,8 @@ def test_the_changelog_lists_the_corrections():
 def test_each_scenario_goes_on_after_a_vote_in_its_middle():
     for number, path in enumerate(sorted(FOLDER.glob("*.toml"))):
         if "contract =" in (text := path.read_text()) or "\nuntil =" in text or '"matching/6"' in text:
+            continue
+        if first_version_of(path) not in EARLIER:
             continue
         script = steps(path)
         replica = replica_of(path, stored=True, contract=EARLIER[-1 if "since =" in text else number % 5])

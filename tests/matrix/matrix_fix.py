@@ -113,6 +113,7 @@ WRITERS = {
     "AS": write_as,
     "AK": write_ak,
     "P": lambda desk, said: fix(desk, "P", f"70={said.earlier}", TODAY, "87=0"),
+    "P-": lambda desk, said: fix(desk, "P", f"70={said.earlier}", TODAY, "87=1|88=7|58=rejected"),
     "AT": lambda desk, said: fix(desk, "AT", f"755={said.earlier}|70={said.earlier}", TODAY, "87=0"),
     "AU": lambda desk, said: fix(desk, "AU", f"664={said.earlier}", TODAY, "940=3"),
 }

@@ -73,8 +73,9 @@ def list_confirmation(desk, said):
     talk, block = desk.talk, said.block
     quantity = dict(block.funds).get(said.fund, block.quantity)
     if said.kind == "027":
-        number, total = (f"{one:03}" for one in said.count)
-        yield tag("NbCnt/TtlNb", tag("CurInstrNb", number), tag("TtlOfLkdInstrs", total))
+        if said.count:
+            number, total = (f"{one:03}" for one in said.count)
+            yield tag("NbCnt/TtlNb", tag("CurInstrNb", number), tag("TtlOfLkdInstrs", total))
         yield tag("Refs/Ref/BlckId", said.group)
     yield tag("TradDtls", *list_details(talk, said, quantity))
     yield tag("FinInstrmId/ISIN", talk.isin)

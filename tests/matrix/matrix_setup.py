@@ -37,7 +37,7 @@ async def set_up_network(pairs: Pairs, providers: int, version: str) -> None:
     with (
         tuned(),
         patch.dict(NEW_NETWORK_DEFAULTS, contract=version),
-        patch("node.cli.client_add.run_rehearsal", lambda *_: False),
+        patch("node.cli.client_proof.run_rehearsal", lambda *_: False),
     ):
         await setup.found_network()
         async with run_network(ledger, setup.firms) as network:

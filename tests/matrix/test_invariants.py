@@ -19,10 +19,12 @@ pytestmark = pytest.mark.heavy
 SEEDS = range(240)
 MORE_SEEDS = range(240, 1000)
 CENT = Decimal("0.01")
-# The conversations that break invariant 3: both firms have stated the same, and a person is still needed.
-# One that no longer does fails its test, so remove it with its fix.
+# The conversations that break an invariant, by its number. One that no longer does fails its test, so remove
+# it with its fix.
 KNOWN = {
-    759: "the manager cancels a reopened trade, and its affirmation of an unchanged fund ends",
+    # After an agreed cancellation, a fund's late replacement and the block's are both affirmed. matching/8
+    # decides these messages alike. The node holds the second trade (`test_late_replacements`).
+    4: [654],
 }
 
 
@@ -38,7 +40,7 @@ def list_violations(seed, version=NEWEST):
 
 def check_invariant(number, seeds=SEEDS):
     broken = [seed for seed in seeds if any(one.invariant == number for one in list_violations(seed))]
-    known = [seed for seed in seeds if seed in KNOWN and number == 3]
+    known = [seed for seed in seeds if seed in KNOWN.get(number, ())]
     assert broken == known, format_conversation(play(min({*broken} ^ {*known})))
 
 
@@ -63,17 +65,24 @@ def test_5_a_fund_whose_figures_stay_keeps_its_record():
 
 
 @pytest.mark.parametrize("change", ["price", "commission", "quantity", "realloc", "date"])
-def test_5_replacing_and_rebooking_give_the_same_record_of_the_same_trade(change):
+@pytest.mark.parametrize("version", ["matching/8", NEWEST])
+def test_5_replacing_and_rebooking_give_the_same_record_of_the_same_trade(change, version):
     """One firm sends its whole correction first, so that the two never agree on a cancellation."""
     for broker, manager, order in (("AS", "rows", "manager"), ("AK", "J$", "broker")):
         ends = []
         for ways in product(("replace", "rebook"), repeat=2):
             cell = parse_cell("/".join((broker, manager, "one", change, *ways, order)))
             assert is_possible(cell)
-            conversation = Conversation(Plan(cell)).play()
+            conversation = Conversation(Plan(cell), version).play()
             checker = Checker(conversation)
             assert [one for event in conversation.events for one in checker.check(event)] == [], cell
-            assert list(conversation.statuses.values()) == [TradeStatus.MATCH_AGREED], cell
+            statuses = list(conversation.statuses.values())
+            # Both firms withdraw everything, and nothing ties the rows at the new price to the old trade.
+            if (version, manager, change, *ways) == (NEWEST, "rows", "price", "rebook", "rebook"):
+                assert statuses == [TradeStatus.CANCEL_AGREED, TradeStatus.MATCH_AGREED]
+                assert [sorted(one) for one in checker.records.values() if one] == list(ends[0].values())
+                continue
+            assert statuses == [TradeStatus.MATCH_AGREED], cell
             ends.append({trade: sorted(lines) for trade, lines in checker.records.items()})
         assert ends == [ends[0]] * len(ends), cell
 
@@ -147,6 +156,20 @@ def test_the_conversations_have_every_detour_and_every_kind_of_answer():
     assert {"AU", "AT", "P", "refusal", "withdrawal"} <= {
         one.sent.kind for one in steps if not one.is_rejected
     }
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(274, id="rebooking of two orders"),
+        pytest.param(525, id="each firm changes another equal trade"),
+        pytest.param(759, id="reopened and cancelled"),
+        pytest.param(1418, id="confirmations repeat a pending report"),
+        pytest.param(1749, id="confirmations repeat a second pending report"),
+    ],
+)
+def test_a_rare_rebooking_keeps_every_invariant(seed):
+    assert not list_violations(seed), format_conversation(play(seed))
 
 
 @pytest.mark.parametrize(("invariant", "seed"), [(1, 142), (3, 142), (4, 5), (5, 253)])

@@ -15,6 +15,8 @@ from scenes.tooling import virtual_time
 from week_provider import run_command, run_provider, tuned
 from week_setup import type_command
 
+from canonical.contracts import NEWEST
+
 pytestmark = pytest.mark.heavy
 
 MISSING_STEPS = {"ackb": "but no confirmation", "calcm": "neither amounts nor affirmations"}
@@ -24,10 +26,12 @@ MISSING_STEPS = {"ackb": "but no confirmation", "calcm": "neither amounts nor af
 async def test_only_a_missing_step_is_an_obstacle(code, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     pair = (code, "fixm") if FIRMS[code].role == "broker" else ("fixb", code)
-    setup = MatrixSetup(describe_firms([pair], "matching/8"), 1)
+    setup = MatrixSetup(describe_firms([pair], NEWEST), 1)
     firm = setup.firms[code]
     await setup.found_network()
     options = (*setup._describe(firm), *setup.options[code], "--securities", setup.write_securities())
+    if firm.channel == "files":  # its sample has no change
+        options += ("--answer=correction=page", "--answer=cancellation=page")
     shown = " ".join((await type_command("client", "add", code, "sp1", *options)).split())
     assert shown.count("Obstacle:") == (code in MISSING_STEPS), shown
     assert MISSING_STEPS.get(code, "rate unproven, at most 100%") in shown
@@ -41,7 +45,7 @@ async def test_a_firm_that_another_provider_has_admitted_causes_no_false_obstacl
 ):
     monkeypatch.chdir(tmp_path)
     virtual_time.begin()
-    setup, ledger = MatrixSetup(describe_firms([("isob", "mtm")], "matching/8"), 2), MemoryLedger()
+    setup, ledger = MatrixSetup(describe_firms([("isob", "mtm")], NEWEST), 2), MemoryLedger()
     first, second = (setup.firms[code] for code in order)
     here, there = setup.get_home(first), setup.get_home(second)
     with tuned():
@@ -69,21 +73,25 @@ async def rehearse(setup, firm):
     address_sample(firm.code, Path(options[options.index("--sample") + 1]))
     await type_command("client", "add", firm.code, home, *options)
     bank = f"--custodian={setup._list_ssis(firm)[0].agent}"
-    return " ".join(
-        (await type_command("client", "add", "bank", home, bank, "--institution", firm.lei)).split()
-    )
+    shown = await type_command("client", "add", "bank", home, bank, "--institution", firm.lei)
+    return " ".join((shown + read_details(home, "bank")).split())
 
 
 async def test_a_sponsor_is_rehearsed_with_its_guests_own_ssis(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    await set_up_network(pairs := [("rowb", "guest")], 1, "matching/8")
-    sponsor, sample = describe_firms(pairs, "matching/8").firms[0], tmp_path / "rowb.csv"
+    await set_up_network(pairs := [("rowb", "guest")], 1, NEWEST)
+    sponsor, sample = describe_firms(pairs, NEWEST).firms[0], tmp_path / "rowb.csv"
     sample.write_text(sample.read_text().replace("FIXMUS33", "GUESUS33"))
     options = ("--sample", sample, "--institution", sponsor.lei, *FIRMS["rowb"].options)
+    options += ("--answer=correction=page", "--answer=cancellation=page")  # its sample has no change
     done = await run_command("client", "add", "desk", "sp1", *options)
     assert "With Example guest: pass with made-up messages: 1." in done.stdout, done.stdout + done.stderr
-    assert "DTCYID/00002317" in done.stdout
+    assert "DTCYID/00002317" in read_details("sp1", "desk")
     assert "Obstacle" not in done.stdout
+
+
+def read_details(home, client):
+    return Path(home, "onboarding", f"{client}.details.txt").read_text(encoding="utf-8")
 
 
 def address_sample(code, folder):

@@ -212,7 +212,7 @@ async def test_one_numbered_fund_is_rebooked_without_the_rest_of_its_block(scene
 @pytest.mark.parametrize(
     ("order", "lines"),
     [
-        *((one, REPRICED) for one in ("c d A 1 2B", "cd12B A", "A c 1 d 2B")),
+        *((one, REPRICED) for one in ("c d A 1 2B", "cd12B A", "A c 1 d 2B", "A c1d2B", "c 1 d 2 B A")),
         ("cd12B A", book(5030, F3=600, F2=400)),
     ],
 )

@@ -41,6 +41,14 @@ def test_every_place_is_there():
     assert [place for place in places if not (ROOT / place).exists()] == []
 
 
+def test_each_release_note_begins_with_five_main_changes():
+    _, *notes = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8").split("\n## ")
+    assert notes
+    for note in notes:
+        release, first_paragraph, *_ = note.split("\n\n")
+        assert re.findall(r"^(\d+)\. ", first_paragraph, re.MULTILINE) == list("12345"), release
+
+
 def test_the_glossary_names_what_is_released():
     """Each name of its last column stands in the code or in an example of conf."""
     glossary = (ROOT / "docs" / "start" / "glossary.md").read_text(encoding="utf-8")

@@ -14,6 +14,8 @@ READERS = (
 OTHER_CLASSES = (  # read `Tolerance.holds`, or whether a proof or a conflict holds
     "canonical/rules/",
     "node/core/rules/",
+    "node/operations/enrolment/tolerance_list.py",  # whose figure a firm wants to settle
+    "node/operations/rehearsal/proposed_terms.py",  # the same
     "node/cli/verify.py",
     "node/reporting/breaks/queue_models.py",
 )

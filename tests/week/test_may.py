@@ -8,33 +8,42 @@ from may import fix
 from may.business import stories
 from may.firms import FIRMS
 from scenes.messages.outside_standards import list_violations
+from week_handover import Handed, check_effort
 from week_player import Practice, play_week
 from week_setup import record_first_day
 from week_traffic import Message
 
 CHARGE = "TradeDetails/TradeDetail/CommFeesTaxes/Charge"
-OPTIONS = {
-    "cor": (
-        "--column=counterparty=InstructingParty",
-        "--column=ignored=TradeDetails/TradeDetail/LedgerAccount",
-        f"--column=stamp_fee={CHARGE}[HKSD]",
-        *(f"--column=levy_fee={CHARGE}[{code}]" for code in ("SFCL", "AFRC", "PTML")),
-        f"--column=exchange_fee={CHARGE}[HKTF]",
-        "--column=ignored=/ContractNotes/Trades/@count",
-        "--column=currency=DealPrice/@currency",
-        "--answer=date_order=day",
-        "--answer=action_code:REPC=amend",
-        "--answer=action_code:CANC=cancel",
-        "--answer=whose_side=fund",
-    ),
-    "nag": (
-        "--column=ignored=revision",
-        "--column=counterparty=contra/code",
-        "--column=ignored=/created_at",
-        "--column=exchange_fee=allocations/fees/other[trading_fee]/amount",
-        "--column=allocation_id=allocations/client_trade_id",
-    ),
+ANSWERS = {
+    "cor": {
+        "column:InstructingParty": "counterparty",
+        "column:TradeDetails/TradeDetail/LedgerAccount": "ignored",
+        f"column:{CHARGE}[HKSD]": "stamp_fee",
+        **{f"column:{CHARGE}[{code}]": "levy_fee" for code in ("SFCL", "AFRC", "PTML")},
+        f"column:{CHARGE}[HKTF]": "exchange_fee",
+        "column:/ContractNotes/Trades/@count": "ignored",
+        "column:DealPrice/@currency": "currency",
+        "date_order": "day",
+        "action_code:REPC": "amend",
+        "action_code:CANC": "cancel",
+        "whose_side": "fund",
+    },
+    "nag": {
+        "column:revision": "ignored",
+        "column:contra/code": "counterparty",
+        "column:/created_at": "ignored",
+        "column:allocations/fees/other[trading_fee]/amount": "exchange_fee",
+        "column:allocations/client_trade_id": "allocation_id",
+    },
 }
+TOLERANCES = [
+    *(
+        {"Field": "Net amount", "Currency": currency, "Tolerance": limit, "Whose figure settles": "Broker"}
+        for currency, limit in (("JPY", "100"), ("HKD", "20"), ("GBP", "5"), ("USD", "5"))
+    ),
+    {"Field": "Price", "Currency": "any", "Tolerance": "0.0001", "Whose figure settles": "Broker"},
+]
+"""As in the firms' notes."""
 
 
 def test_the_firms_own_messages_follow_their_standards():
@@ -48,14 +57,13 @@ def test_the_firms_own_messages_follow_their_standards():
 async def test_nothing_touches_a_sound_trade_in_may(tmp_path, monkeypatch):
     monkeypatch.setattr("week_provider.Provider.validates_output", True)
     monkeypatch.chdir(tmp_path)
-    # These brokers' average prices have six decimals, and these asset managers' four.
-    rules = {f"{broker} pen nag": write_rules() for broker in ("ash", "vel", "cor")}
-    practice = Practice(is_batched=False, logs=collect_samples())
-    outcome = await play_week(may.build(), OPTIONS, rules, practice=practice)
+    practice = Practice(is_batched=False, logs=collect_samples(), handed=Handed(TOLERANCES, ANSWERS))
+    outcome = await play_week(may.build(), {}, {}, practice=practice)
     print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.violations) == ([], {}, [])
     assert (outcome.group_by_cause({}), outcome.unsettled) == ({}, {})
     assert (outcome.list_unnoticed_breaks(), outcome.list_provider_actions()) == ([], [])
+    check_effort(len(FIRMS))
 
 
 def collect_samples():
@@ -74,27 +82,3 @@ def confirm_other_clients(week):
             body = body.replace(f"|70={booking.reference}|", f"|70={booking.block}|")
             for reply in week.reply("ash", fix.frame(firm, at, body), at):
                 yield Message(at, booking.day, "ash", reply, (booking.trade,))
-
-
-def write_rules():
-    """Write the tolerances of the firms' notes."""
-    amount = write_tolerance(JPY=100, HKD=20, GBP=5, USD=5)
-    price = write_tolerance(JPY=0.0001, HKD=0.0001, GBP=0.0001, USD=0.0001)
-    lines = [
-        '[rules]\ncurrency = "JPY"',
-        f"compare.block.gross = {amount}",
-        *(f"compare.{level}.price = {price}" for level in ("block", "fund")),
-        *(
-            f"compare.fund.{name} = {amount}"
-            for name in ("gross", "commission", "consumption_tax", "fees", "net")
-        ),
-    ]
-    return "\n".join(lines)
-
-
-def write_tolerance(**limits):
-    yen = limits.pop("JPY")
-    others = ", ".join(
-        f'{{ currency = "{name}", below = {one}, above = {one} }}' for name, one in limits.items()
-    )
-    return f'{{ code = "MNMX", below = {yen}, above = {yen}, holds = "broker", by_currency = [{others}] }}'

@@ -3,8 +3,9 @@
 For each week, this sets a provider up with the commands of Your first provider, from Monday's samples and
 with default settings; `week_cases.py` has the firms' tariffs, and the answers that those commands call for.
 The firms accept the proposed terms. Then it plays five business days of up to about 150 blocks. The node is
-real, but time is virtual, and the ledger and links are in memory, so no FIX session runs. The traffic is
-model-written from public specifications, without sight of the product.
+real, but time is virtual, and the ledger and links are in memory, so no FIX session runs. A week may also
+stop a node, or cut a custodian's links, for a time. The traffic is model-written from public specifications,
+without sight of the product.
 
 Custodians reject what a market's rules reject, a depository matches the two sides, and only matched
 instructions settle. The custodian of one firm sends only an MT536 and an MT537 each evening. A model wrote

@@ -47,13 +47,8 @@ client activate sp1 brk.signed.json alder.signed.json birch.signed.json \
     brk-custodian alder-custodian birch-custodian
 """
 ORDINARY = r"[AB]D\d+"
-# A limit in docs/integrators/sequence.md. These blocks arrive while a similar one's cancellation awaits
-# consent. Two are held, and the third joins that cancellation, so the three funds of BM10 stay instructed.
-BESIDE_A_CANCELLATION = "AM14N|BM14N|BM10N"
-NOT_CANCELLED = """block,manager,fund,side,isin,quantity,currency,net,settles,account,broker_account
-BM10,birch,BC-GLOB,S,US5949181045,1100,USD,189655.12,20270104,711444,5500100
-BM10,birch,BC-EURO,S,US5949181045,700,USD,120689.62,20270104,711555,5500100
-BM10,birch,BC-TECH,S,US5949181045,500,USD,86206.87,20270104,711666,5500100"""
+# The position rule holds these blocks, since the broker never answers the cancellation of a similar one.
+BESIDE_A_CANCELLATION = "AM14N|BM14N"
 
 
 class Instruction(NamedTuple):
@@ -112,10 +107,10 @@ def describe(firm, terms):
     return Instruction(firm, terms.receives, terms.isin, quantity, *amount, terms.settlement_date, *accounts)
 
 
-def expect(pattern, books=None):
+def expect(pattern):
     """Count both sides' instructions for the booked blocks whose reference matches a pattern."""
     expected = Counter()
-    for row in csv.DictReader((books or (FILES / "books.csv").read_text("utf-8")).splitlines()):
+    for row in csv.DictReader((FILES / "books.csv").read_text("utf-8").splitlines()):
         if re.fullmatch(pattern, row["block"]):
             figures = row["isin"], int(row["quantity"]), row["currency"], Decimal(row["net"]), row["settles"]
             buys, accounts = row["side"] == "B", (row["account"], row["broker_account"])
@@ -147,10 +142,9 @@ async def test_the_custodians_hold_what_both_firms_have_booked(tmp_path, monkeyp
 
             await custodians.play(2, 3, 4, 5, 6)
             booked, live = expect(".*"), custodians.count_live()
-            assert booked - live <= expect(BESIDE_A_CANCELLATION)
-            assert live - booked <= expect("BM10", NOT_CANCELLED)
-            assert {("settlement", "AL0000845")} <= list_items(provider, "alder")
-            assert {("settlement", "BM14N"), ("consent", "BM10")} <= list_items(provider, "birch")
+            assert (booked - live, live - booked) == (expect(BESIDE_A_CANCELLATION), Counter())
+            assert ("settlement", "AL0000845") in list_items(provider, "alder")
+            assert ("settlement", "BM14N") in list_items(provider, "birch")
 
             await custodians.play(7, 8, 9)
             assert ("consent", "HC002397") in list_items(provider, "brk")

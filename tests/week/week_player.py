@@ -2,11 +2,11 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from functools import partial
-from itertools import count, pairwise
+from itertools import pairwise
 from typing import NamedTuple
 from unittest.mock import patch
 
@@ -24,6 +24,8 @@ from week_custodians import (
     list_market_times,
     reconcile,
 )
+from week_handover import Handed, HandoverSetup
+from week_outages import Event, WeekLinks
 from week_provider import Network, Provider, run_network, tuned
 from week_report import NOT_INSTRUCTED, Outcome, Touch
 from week_setup import Setup, name_custodian
@@ -57,6 +59,7 @@ class Practice(NamedTuple):
     meanings: what a firm answers if Today asks about one of its codes.
     tariffs: rules that two firms sign only if Today leads them to their tariff.
     is_batched: the messages of each STEP arrive together, which is quicker than each at its own time.
+    handed: the firms hand over folders with these lists, and each of their banks has a client.
     The rest: as in `Setup`.
     """
 
@@ -67,6 +70,7 @@ class Practice(NamedTuple):
     tariffs: Mapping[str, str] = {}
     is_batched: bool = True
     logs: Mapping[str, Sequence[Message]] = {}
+    handed: Handed | None = None
 
 
 async def play_week(
@@ -81,7 +85,8 @@ async def play_week(
     rules: by broker, or by "broker manager".
     """
     virtual_time.begin()
-    setup, currencies = Setup(week, options, by_statement), sorted({one.currency for one in week.securities})
+    setup = HandoverSetup(week, practice.handed) if practice.handed else Setup(week, options, by_statement)
+    currencies = sorted({one.currency for one in week.securities})
     mandate = (f"--mandate={one}={5 if one == 'JPY' else 0.05}" for one in currencies)
     setup.signing = [*mandate, *["--accept=terms"] * practice.accepts_terms]
     setup.late_ssis, setup.aliases = practice.late_ssis, practice.aliases
@@ -143,7 +148,8 @@ class WeekPlayer:
         self.custodians = WeekCustodians(self.week, setup.by_statement, self._answer)
         self.queued: set[Trade] = set()  # at the last look
         self.answers: dict[str, Delivery] = {}
-        self._origins, self._last_rejection = count(1), defaultdict[str, int](int)
+        self._banks: dict[bytes, str] = {}  # the client of each message to a custodian
+        self.links, self._last_rejection = WeekLinks(network), defaultdict[str, int](int)
 
     async def play(self) -> None:
         """Play all events in their order, and then compare the custodians' books with the truth."""
@@ -165,8 +171,11 @@ class WeekPlayer:
         self._note_violations()
         self._reconcile()
 
-    def _plan_events(self) -> dict[datetime, list[Callable[[], Awaitable[None]]]]:
+    def _plan_events(self) -> dict[datetime, list[Event]]:
         events, looks = defaultdict(list), plan_looks(self.week)
+        for outage in self.week.outages:
+            events[outage.start].append(partial(self.links.begin, outage))
+            events[outage.end].append(partial(self.links.end, outage))
         for message in self.week.messages:
             at = round_up(message.at, STEP) if self.is_batched else message.at
             events[at].append(partial(self._send, message))
@@ -181,7 +190,7 @@ class WeekPlayer:
             events[at].append(partial(self._look, trades))
         for day in self.week.days:
             last = max(message.at for message in self.week.messages if message.day == day)
-            events[round_up(last + PATIENCE, timedelta(hours=1))] += (
+            events[find_look(self.week, last)] += (
                 partial(self._accept_cures, day),
                 self._note_alarms,
             )
@@ -193,7 +202,7 @@ class WeekPlayer:
     async def _send(self, message: Message) -> None:
         if not self.is_batched:
             self._note_real_breaks(message)
-        await self._deliver(message.sender, message.content, message.file_name or "")
+        await self.links.deliver(message.sender, message.content, message.file_name or "")
         if not self.is_batched:
             await self._converse()
 
@@ -206,11 +215,16 @@ class WeekPlayer:
                     if is_break and trade in self._find_item_trades(firm.lei, item):
                         self._touch([trade], f"{firm.code} has a queue item ({item.cause}): {item.title.en}")
 
-    async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
-        await self._deliver(custodian, raw)
+    def _instruct(self, client: str, raw: bytes) -> None:
+        """Book a message. All banks of a firm share one book, and each answers through its own client."""
+        firm, _, bank = client.rpartition("-")
+        assert client == name_custodian(firm) or re.search(rb"\{2:I54\d" + bank.upper().encode(), raw), client
+        self._banks[re.search(rb"SEME//(\w+)", raw)[1]] = client
+        self.custodians.receive("sp1", "sp1", name_custodian(firm), raw)
 
-    async def _deliver(self, client: str, raw: bytes, file_name: str = "") -> None:
-        await self.network.get_provider(client).deliver(client, str(next(self._origins)), raw, file_name)
+    async def _answer(self, _: str, custodian: str, raw: bytes) -> None:
+        about = re.search(rb"RELA//(\w+)", raw)
+        await self.links.deliver(self._banks.get(about[1], custodian) if about else custodian, raw)
 
     async def _converse(self) -> None:
         """Let the node, the firms' engines and the custodians answer one another until all are silent."""
@@ -225,9 +239,9 @@ class WeekPlayer:
                     ):
                         trades = self._find_trades(reply.decode(errors="replace"))
                         self.by_digest[digest(reply)] = tuple(trade.reference for trade in trades)
-                        await self._deliver(one.client, reply)
+                        await self.links.deliver(one.client, reply)
                 elif one.kind != "refusal":
-                    self.custodians.receive("sp1", "sp1", one.client, one.raw)
+                    self._instruct(one.client, one.raw)
             await self.custodians.answer()
         for provider in self.network.providers:
             self._note_rejections(provider)
@@ -386,7 +400,10 @@ class WeekPlayer:
             return []
         with self.providers[institution].open_view() as view:
             details = load_trade_details(view, person("clerk", institution).rights, name)
-        return self._find_trades(details.model_dump_json())
+        text = details.model_dump_json()
+        # An ExecID may recur, and then only its message's digest identifies a trade.
+        sent = (name for one in re.findall(r"\b[0-9a-f]{64}\b", text) for name in self.by_digest.get(one, ()))
+        return self._find_trades(text) or [self.trades[name] for name in dict.fromkeys(sent)]
 
     def _find_trades(self, text: str) -> list[Trade]:
         words = (one for marks in ("./-", "/-", "-") for one in re.findall(rf"[\w{marks}]+", text))
@@ -403,8 +420,18 @@ def plan_looks(week: Week) -> dict[datetime, list[Trade]]:
     last = {(name, message.day): message.at for message in week.messages for name in message.trades}
     looks = defaultdict(list)
     for (name, _), at in last.items():
-        looks[round_up(at + PATIENCE, timedelta(hours=1))].append(trades[name])
+        looks[find_look(week, at)].append(trades[name])
     return {**looks, max(looks): list(week.trades)}
+
+
+def find_look(week: Week, sent: datetime) -> datetime:
+    """Return the hour at which people look at what was sent. They first let a node restart."""
+    at = round_up(sent + PATIENCE, timedelta(hours=1))
+    providers = {firm.provider for firm in week.firms}
+    for outage in (one for one in week.outages if one.subject in providers):
+        if outage.start <= at < outage.end + PATIENCE:
+            at = round_up(outage.end + PATIENCE, timedelta(hours=1))
+    return at
 
 
 def round_up(at: datetime, step: timedelta) -> datetime:

@@ -1,6 +1,7 @@
 """Providers in this process: their real folders, commands and nodes, with ledger and links in memory."""
 
 import asyncio
+import json
 import traceback
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
@@ -45,7 +46,10 @@ from node.workflow.action_handlers.dispatcher import ActionDispatcher
 _BUSY = f"""
     SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored') OR EXISTS (SELECT 1 FROM outbox)
         OR EXISTS (SELECT 1 FROM flight) OR EXISTS (SELECT 1 FROM second_flight)
-        OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL AND {NOT_HELD})
+        OR EXISTS (
+            SELECT 1 FROM delivery
+            WHERE delivered IS NULL AND {NOT_HELD} AND client NOT IN (SELECT value FROM json_each(?))
+        )
         OR EXISTS (SELECT 1 FROM decided WHERE due = 1)
 """  # noqa: S608 - a constant
 
@@ -87,8 +91,9 @@ class Provider(Node):
             await self.link.receive(Arrival(client, origin, raw, name=file_name))
 
     def is_busy(self) -> bool:
-        """Return whether the node runs, and has something to read, publish or deliver."""
-        return not self.task.done() and bool(self.watching.execute(_BUSY).fetchone()[0])
+        """Return whether the node runs, and has something to read, publish, or deliver over a live link."""
+        away = json.dumps(sorted(self.link.away))
+        return not self.task.done() and bool(self.watching.execute(_BUSY, (away,)).fetchone()[0])
 
     async def collect_deliveries(self) -> list[Delivery]:
         """Wait until the node has read, published and delivered all it can, and take what it has sent."""
@@ -137,23 +142,28 @@ class Provider(Node):
 
 @dataclass
 class Network:
-    """The running providers."""
+    """The providers of a week."""
 
     ledger: MemoryLedger
     providers: list[Provider]
     firms: dict[str, Firm]
     guests: Sequence[Guest] = ()
 
+    @property
+    def running(self) -> list[Provider]:
+        """The providers whose nodes are not stopped."""
+        return [one for one in self.providers if one.task is not None]
+
     def get_provider(self, client: str) -> Provider:
         """Return the provider of a firm, or of a firm's custodian."""
-        firm = self.firms[client.removesuffix("-custodian")]
+        firm = self.firms.get(client) or self.firms[client.rpartition("-")[0]]
         return next(one for one in self.providers if one.sp == firm.provider)
 
     async def collect_deliveries(self) -> list[Delivery]:
         """Wait until all nodes have applied the whole ledger and have no work left. Take what they sent."""
         if len(self.providers) > 1:
             await until(self._is_quiet)
-        return [one for provider in self.providers for one in await provider.collect_deliveries()]
+        return [one for provider in self.running for one in await provider.collect_deliveries()]
 
     async def run_periodic_tasks(self) -> None:
         """Wait for a round of reminders and of retries of held instructions."""
@@ -168,8 +178,8 @@ class Network:
 
     def _is_quiet(self) -> bool:
         height = len(self.ledger._blocks)
-        return any(one.task.done() for one in self.providers) or all(
-            one.head().sequence == height and not one.is_busy() for one in self.providers
+        return any(one.task.done() for one in self.running) or all(
+            one.head().sequence == height and not one.is_busy() for one in self.running
         )
 
 

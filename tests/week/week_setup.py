@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from scenes.messages.question_files import fill_in, read_questions
 from scenes.nodes.running_node import CommandResult, free_ports
 from scenes.page.page_users import person
 from scenes.stores.store_reader import open_reader
@@ -121,8 +122,11 @@ class Setup:
     async def _draft_client(self, *command: str | Path) -> None:
         """Draft a client. If it is asked whether its order number is the key, it says so."""
         done = await log_command(*command)
-        if asked := re.search(r"column: \w*order\|reference\|allocation_id=(.+)", done.stderr):
-            done = await log_command(*command, "--replace", f"--column=reference={asked[1]}")
+        path = Path(command[3], "onboarding", f"{command[2]}.questions.csv")
+        rows = read_questions(path).values() if done.returncode else ()
+        if asked := [one["Key"] for one in rows if one["Note"] == "required" and "order =" in one["Choices"]]:
+            fill_in(dict.fromkeys(asked, "reference"), path)
+            done = await log_command(*command)
         assert not done.returncode, done.stdout + done.stderr
 
     def _receive_terms(self, firm: Firm) -> None:
@@ -282,13 +286,16 @@ def record_first_day(week: Week) -> dict[str, list[Message]]:
     logs = {code: list[Message]() for code in firms}
 
     def send(message: Message) -> None:
-        sender, trade = firms[message.sender], trades[message.trades[0]]
+        sender = firms[message.sender]
         if sender.comp_id:
             number = b"\x0134=%d" % (len(logs[sender.code]) + 2)  # the logon is the first
             message = replace(message, content=reframe(re.sub(rb"\x0134=\d+", number, message.content)))
         logs[sender.code].append(message)
+        if sender.channel == "files":
+            return
+        trade = trades[message.trades[0]]
         other = firms[trade.manager if sender.role == "broker" else trade.broker]
-        if other.channel == sender.channel != "files":
+        if other.channel == sender.channel:
             for reply in week.reply(other.code, message.content, message.at):
                 send(replace(message, sender=other.code, content=reply))
 

@@ -26,6 +26,7 @@ class Week:
     # messages.
     reply: Callable[[str, bytes, datetime], list[bytes]]
     tariffs: tuple["Tariff", ...] = ()
+    outages: tuple["Outage", ...] = ()
 
     def samples(self, firm):
         """List the messages that a firm sends on the first day, which it gives its provider as samples."""
@@ -106,6 +107,15 @@ class Message:
     content: bytes  # a whole message or a whole file
     trades: tuple[str, ...]  # the `reference` of each trade that it is about
     file_name: str | None = None
+
+
+@dataclass(frozen=True)
+class Outage:
+    """A time in which nothing passes over a link. Both ends keep what they have to send until it is over."""
+
+    subject: str  # a custodian's BIC, for its links; or sp1 or sp2, for a node that is stopped and restarted
+    start: datetime
+    end: datetime
 
 
 @dataclass(frozen=True)

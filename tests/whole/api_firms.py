@@ -133,7 +133,8 @@ class Firms:
             with suppress(AssertionError):  # the comparison below says more
                 until(lambda lei=lei: len(self.list_instructed(lei)) >= len(expected))
                 until(lambda lei=lei: read_states(self.get(lei, "/v1/queue")) == states)
-            assert (read_states(self.get(lei, "/v1/queue")), self.list_instructed(lei)) == (states, expected)
+            found = read_states(self.get(lei, "/v1/queue")), self.list_instructed(lei)
+            assert found == (states, expected), (lei, found)
 
 
 def build_earlier_program(release: str = RELEASE) -> str:

@@ -30,7 +30,7 @@ from node.core.keys.identity import load_identity, sign_statement
 from node.operations.governance.act_submission import submit_acts
 from node.reporting.inspection.store_reader import load_current_state
 from node.trials.bench.close import MIX
-from node.trials.bench.close_network import _CUSTODIAN, MATCHED, CloseNetwork, _LargeManager
+from node.trials.bench.close_network import _CUSTODIAN, MATCHED, CloseNetwork, LargeManager
 from node.trials.demo.custodians import custodian_of
 from node.trials.demo.ledger_view import count_rows, entries_applied, query_store
 from node.trials.demo.market import BROKER, DemoFirm, _lei
@@ -61,7 +61,7 @@ class SpreadNetwork(CloseNetwork):
         super().__init__(current_program(), folder, PROCESSES)
         self._names, self._added = NODES[:nodes], NODES[1 : nodes + idle]
         self._brokers = list(self._build_firms(SpreadBroker, "PQRS"))
-        self._managers = list(self._build_firms(_LargeManager, "ABCD"))
+        self._managers = list(self._build_firms(LargeManager, "ABCD"))
         self._firms = (*self._brokers, *self._managers)
         self._banks = {bank.client: bank for bank in map(custodian_of, self._firms)}
         self.crossing = 0

@@ -123,6 +123,7 @@ def test_a_lone_provider_gets_its_lost_ledger_from_an_added_node(tmp_path: Path)
     with ExitStack() as stack:
         network = Founder(tmp_path, stack, has_mirror=False)
         network.trade()
+        done("node", "finalize", network.node)  # its earlier release knows no added nodes
         add_node(network, "sp1-b")
         start(network, stack, "sp1-b")
         network.trade()

@@ -24,6 +24,7 @@ from node.trials.bench.comparison import ALL, BesideReport, ProcessesReport
 from node.trials.bench.diagnosis import FUNDS_TIMED, DiagnosisReport
 from node.trials.bench.end_to_end import BenchReport
 from node.trials.bench.files import FilesReport
+from node.trials.bench.large_table import LargeTableReport
 from node.trials.bench.ledger import LedgerReport
 from node.trials.bench.market import TradeGenerator
 from node.trials.bench.matching import MatchingReport
@@ -213,6 +214,18 @@ def test_the_report_on_large_files(monkeypatch: pytest.MonkeyPatch):
     assert "10,000" in shown(report)
 
 
+def test_the_report_on_a_large_table(tmp_path: Path):
+    """Two releases read the same table in turns. With the same code, they make the same calls."""
+    options = ("--quick", "--beside", sys.prefix, "--directory", str(tmp_path))
+    report = LargeTableReport.model_validate(as_data("bench", "files", *options))
+    own, other = report.costs
+    assert (report.rows, own.release, other.release) == (200, "this release", sys.prefix)
+    assert own.calls_per_row > 100
+    assert own.calls_per_row == pytest.approx(other.calls_per_row, rel=0.01)
+    assert report.processor.median_ratio == pytest.approx(own.processor_seconds / other.processor_seconds)
+    assert "function calls for a row" in shown(report)
+
+
 def test_the_report_on_clients_of_the_api():
     """The report shows how long a client's answers take beside another one, also as data."""
     report = ApiBenchReport.model_validate(as_data("bench", "api", "--quick"))
@@ -350,10 +363,14 @@ def test_the_same_market_says_the_same():
         (("--pairs", "10"), "--pairs does not apply to node, only to: diagnosis"),
         (("diagnosis", "--members", "3"), "--members does not apply to diagnosis, only to: node, ledger"),
         (("files", "--minutes", "10"), "--minutes does not apply to files, only to: soak"),
+        (("files", "--messages", "10001"), "--messages must be at most 10,000"),
+        (("files", "--beside", "tests"), "tests has no .venv/bin/python"),
         (("ledger", "--processes", "2"), "--processes does not apply to ledger"),
         (("ledger", "--messages", "10"), "--messages does not apply to ledger"),
         (("matching", "--messages", "10"), "--messages does not apply to matching"),
         (("matching", "--members", "3"), "--members does not apply to matching"),
+        (("whole", "--funds", "9"), "--funds must be at least 10"),
+        (("whole", "--funds", "10", "--members", "3"), "--members cannot be combined with --funds"),
         (("--members", "2"), "--members must be 1 or 3"),
         (("processes", "--processes", "1"), "--processes must be at least 2"),
         (("--members", "3", "--beside", "."), "--members cannot be combined with --beside"),

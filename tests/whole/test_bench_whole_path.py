@@ -33,3 +33,14 @@ def test_a_close_is_instructed_and_settled():
     assert 0 < report.costs[0].writer_percent < 100
     print_report(report, Console(file=(printed := io.StringIO())))
     assert "Trades: 10. Instructions: 46. Older trades: 10" in printed.getvalue()
+
+
+@pytest.mark.timeout(400)
+def test_a_block_is_confirmed_fund_by_fund():
+    """The benchmark itself fails unless each fund's net amount is copied and instructed exactly once."""
+    report = run_benchmark("funds", BenchOptions(quick=True))
+    [cost] = report.costs
+    assert (report.small_funds, report.large_funds) == (1, 10)
+    assert cost.ratio == pytest.approx(cost.large_seconds / cost.small_seconds)
+    print_report(report, Console(file=(printed := io.StringIO())))
+    assert "funds: 10, s" in printed.getvalue()

@@ -11,12 +11,7 @@ from api_firms import NAMES, RULES, Firms, build_earlier_program
 from consortium import BROKER, MANAGER, SERVED, Consortium, done, level
 from scenes.nodes.api_scene import api_node
 from scenes.nodes.running_node import until
-from scenes.trading.contradicted_trades import (
-    ALLOCATED_LATE,
-    CANCELLED_FIRST,
-    list_quantities,
-    read_conflicts,
-)
+from scenes.trading.contradicted_trades import CANCELLED_FIRST, list_quantities, read_conflicts
 from two_nodes import NEW, OLD, TwoNodes
 
 from node.consortium.setup.settings import load_settings
@@ -34,7 +29,8 @@ def stack() -> Iterator[ExitStack]:
 def start_providers(root: Path, stack: ExitStack, programs: Mapping[str, str]) -> Firms:
     """Run three members. programs: the `yakujo` of those on an earlier release."""
     network = Consortium(root)
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
+    version = {"contract": "matching/8"} if programs else {}  # the newest that they have
+    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], **version)
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)
@@ -90,7 +86,9 @@ def test_a_move_keeps_holds_items_and_answers(tmp_path: Path, stack: ExitStack):
     network.set_up(has_api=True, approvals=())
     firms.approve_ssis()
     firms.play(held, CANCELLED_FIRST)
-    firms.play(sent, ALLOCATED_LATE)
+    firms.play(sent, "confirm affirm")
+    firms.expect({held: "held"}, sent)  # an allocation that overtook the instructions would hold them
+    firms.play(sent, "allocate_otherwise")
     firms.play(answered, CANCELLED_FIRST)
     firms.answer(answered)
     firms.play(affirmed_later, "allocate confirm cancel")

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 import sys
+import sysconfig
 import zipfile
 from pathlib import Path
 
@@ -22,6 +23,7 @@ def test_the_package_has_the_program_its_units_and_its_bill(tmp_path: Path):
     write_wheel(bundle, "yakujo")
     library = write_wheel(bundle, "some_library")
     shutil.copy(ROOT / "scripts" / "install_bundle", bundle / "install")
+    server = Path(shutil.copy(Path(sysconfig.get_path("scripts"), "nats-server"), bundle))
     (bundle / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", "install"], cwd=bundle))
     archive = shutil.make_archive(str(bundle), "gztar", tmp_path, bundle.name)
     subprocess.run([sys.executable, ROOT / "scripts" / "debian_package.py", archive, "2"], check=True)
@@ -38,6 +40,9 @@ def test_the_package_has_the_program_its_units_and_its_bill(tmp_path: Path):
     [listed] = [one for one in bill["components"] if one["purl"] == "pkg:pypi/some-library@9.8.7"]
     assert listed["hashes"][0]["content"] == hashlib.sha256(library.read_bytes()).hexdigest()
     assert listed["licenses"] == [{"license": {"name": "MIT"}}]
+    [listed] = [one for one in bill["components"] if one["name"] == "github.com/nats-io/nats-server/v2"]
+    assert listed["hashes"][0]["content"] == hashlib.sha256(server.read_bytes()).hexdigest()
+    assert subprocess.call([tree / "opt/yakujo/bin/nats-server", "--version"]) == 0
 
 
 def test_the_package_does_not_overwrite_an_installed_archive(tmp_path: Path):

@@ -9,17 +9,15 @@ import subprocess
 import sys
 import time
 from datetime import date, datetime, timedelta
-from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
 import psutil
 import pytest
-from aiohttp import ClientSession, DummyCookieJar
-from lxml import etree
+from aiohttp import ClientSession, CookieJar
+from lxml import etree, html
 from scenes.messages.swift_mt_checker import faults
 from scenes.nodes.running_node import as_data
-from scenes.page.page_browser import Browser
 
 from node.trials.demo.dates import TOKYO
 
@@ -66,7 +64,7 @@ def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):
 
 
 def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
-    """With pages, too, all is as expected; each address signs one in, until Ctrl-C."""
+    """With pages, too, all is as expected; the tour's links sign each user in, until Ctrl-C."""
     said = tmp_path / "said.txt"
     with said.open("wb") as output:
         demo = started_as_by_hand(
@@ -79,7 +77,10 @@ def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
                 assert time.monotonic() < deadline, told
                 time.sleep(0.2)
             assert "Everything is as the scenario expects." in told
-            clerk, lead, compliance, manager = re.findall(r"http://\S+/sign-in/\S+", told)
+            [tour] = re.findall(r"http://\S+", told)
+            clerk, lead, compliance, manager = (
+                f"{tour}/as/{one}" for one in ("broker", "sato", "ito", "manager-a")
+            )
             for address in (clerk, manager):
                 assert "Today" in asyncio.run(signed_in(address))
             assert "Hanako Tanaka" in asyncio.run(signed_in(lead)), "her correction waits for approval"
@@ -113,13 +114,13 @@ def test_nothing_is_left_behind_when_it_is_ended(number: signal.Signals, tmp_pat
 
 
 async def signed_in(address: str, path: str = "/") -> str:
-    """Open a sign-in link, press its button, and return the text of a page."""
-    origin, _, secret = address.partition("/sign-in/")
-    async with ClientSession(cookie_jar=DummyCookieJar()) as session:
-        browser = Browser(session, origin, origin)
-        await browser.get(f"/sign-in/{secret}")
-        assert (await browser.post(f"/sign-in/{secret}")).status < HTTPStatus.BAD_REQUEST
-        return (await browser.get(path)).text
+    """Follow a link of the tour, and return the text of the page that it leads to."""
+    async with (
+        ClientSession(cookie_jar=CookieJar(unsafe=True), raise_for_status=True) as session,
+        session.get(address, params={"to": path}) as response,
+    ):
+        assert response.url.path == path
+        return html.fromstring(await response.text()).text_content()
 
 
 def wrong_instructions(folder: Path) -> dict[str, list[str]]:

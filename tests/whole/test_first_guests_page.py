@@ -19,17 +19,17 @@ PAGE = ROOT / "docs" / "start" / "first-provider.md#connect-a-broker-with-guests
 GUESTS = "/settings/guests"
 
 
-def test_ten_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path):
-    shutil.copytree(CONF / "samples" / "guests", tmp_path, dirs_exist_ok=True)
+def test_nine_commands_lead_to_three_guests_and_their_instructions(tmp_path: Path):
+    shutil.copytree(CONF / "samples" / "guests", tmp_path / "broker")
     found, run, add = shell_of(PAGE)
-    assert len((found + run + add).replace("\\\n", "").splitlines()) == 10
+    assert len((found + run + add).replace("\\\n", "").splitlines()) == 9
     assert run == "yakujo run sp1\n"
     node, port = tmp_path / "sp1", free_port()
     execute(found.replace("14222", str(free_ports(3))), tmp_path)
     with Daemon(node):
         printed = execute(add.replace("9876", str(port)), tmp_path)
         assert "Obstacle" not in printed
-        assert "Active: broker, custodian" in printed
+        assert "Active: broker, broker-custjpjt" in printed
         drafted = (node / "onboarding/broker.guests.csv").read_text(encoding="utf-8-sig")
         assert [one.split(",")[1:7] for one in drafted.splitlines()] == [
             one.split(",")[1:7] for one in read_block("csv").splitlines()
@@ -65,7 +65,7 @@ def read_block(language: str) -> str:
 
 
 def read_instructions(node: Path) -> list[str]:
-    return [one.read_text(encoding="utf-8") for one in node.glob("exchange/custodian/out/*.fin")]
+    return [one.read_text(encoding="utf-8") for one in node.glob("exchange/broker-custjpjt/out/*.fin")]
 
 
 async def work(folder: Path, port: int, links: list[tuple[str, str]]) -> None:
@@ -80,7 +80,7 @@ async def work(folder: Path, port: int, links: list[tuple[str, str]]) -> None:
         for user, (_, link) in zip(users, links, strict=True):
             await user.get(link)
             assert (await user.post(link)).status == 303
-        for one in read_fix_log(folder / "broker.log").messages[2:]:
+        for one in read_fix_log(folder / "broker" / "broker.log").messages[2:]:
             await deliver(engine, "BROKER", f"line {one.line}", one.raw)
         link = await wait_for(sato, "/", f'{GUESTS}/new\\?code=SUGI[^"]+')
         form = (await sato.get(link.replace("&amp;", "&"))).text
@@ -116,7 +116,8 @@ def test_a_table_with_client_codes_gives_an_import_too(tmp_path: Path):
     text = (CONF / "samples/first/trades.csv").read_text(encoding="utf-8")
     sample.write_text(text.replace("Broker BIC", "Client").replace("EXSCJPJT", "SUGI"), encoding="utf-8")
     firm = ("--institution", broker, "--name", "Example Securities", "--role", "broker")
-    done = yakujo("client", "add", "desk", node, "--sample", sample, *firm)
+    marks = ("--answer=correction=page", "--answer=cancellation=page")  # its sample has no change
+    done = yakujo("client", "add", "desk", node, "--sample", sample, *firm, *marks)
     assert (done.returncode, "Obstacle" in done.stdout) == (0, False), done.stdout + done.stderr
     rows = (node / "onboarding/desk.guests.csv").read_text(encoding="utf-8").splitlines()
     assert rows[1:] == [",SUGI,,,,F1,2026-11-20,,,", ",SUGI,,,,F2,2026-11-20,,,"]

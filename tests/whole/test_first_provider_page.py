@@ -18,15 +18,16 @@ from node.reporting.inspection.store_reader import open_reader
 from scripts.manual_sections import read_section
 
 PAGE = ROOT / "docs" / "start" / "first-provider.md#connect-a-broker-and-an-asset-manager"
+CUSTODIAN = "manager-custjpjt"
 
 
-def test_the_page_has_ten_commands_and_edits_no_file():
+def test_the_page_has_nine_commands_and_edits_no_file():
     commands = "".join(shell_of(PAGE)).replace("\\\n", "").splitlines()
-    assert [line.split()[0] for line in commands] == [*["yakujo"] * 8, "cp", "mv"]
+    assert [line.split()[0] for line in commands] == [*["yakujo"] * 7, "cp", "mv"]
 
 
 def test_the_page_leads_to_the_first_mt541(tmp_path: Path):
-    shutil.copytree(CONF / "samples" / "first", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(CONF / "samples" / "handover", tmp_path, dirs_exist_ok=True)
     found, run, add, sign, activate, trade = shell_of(PAGE)
     node, port = tmp_path / "sp1", free_port()
     execute(found.replace("14222", str(free_ports(3))), tmp_path)
@@ -37,12 +38,12 @@ def test_the_page_leads_to_the_first_mt541(tmp_path: Path):
         execute(activate + activate, tmp_path)  # a repetition changes nothing
         until((node / "exchange" / "manager" / "in").is_dir)
         execute(trade, tmp_path)
-        asyncio.run(report_trade(tmp_path, port, read_client_file(tmp_path / "broker.log")))
+        asyncio.run(report_trade(tmp_path, port, read_client_file(tmp_path / "broker" / "fix.log")))
         until(lambda: any(",matched," in text for text in read_outbox(node, "manager")))
         add_second_manager(tmp_path)
     restored = yakujo("restore", node)  # the new store does not know the clients' firms yet
     assert restored.returncode == 0, restored.stderr
-    first, second = sorted(read_outbox(node, "custodian"), key=lambda text: "SAFE//7654321" in text)
+    first, second = sorted(read_outbox(node, CUSTODIAN), key=lambda text: "SAFE//7654321" in text)
     [shown] = re.findall(r"^```text\n(.*?)^```$", read_section(PAGE), re.DOTALL | re.MULTILINE)
     assert set(shown.splitlines()) <= set(first.splitlines())
     assert "{2:I541CUSTJPJT" in first
@@ -59,7 +60,9 @@ def add_second_manager(folder: Path) -> None:
     node, broker = folder / "sp1", "YAKUJOTRIALBROKER023"
     firm = ("--institution", "529900T8BM49AURSDO55", "--name", "New Funds", "--role", "investor")
     with chdir(folder):
-        yakujo("client", "add", "new", node, "--sample", "trades.csv", *firm, "--counterparty", broker)
+        yakujo(
+            "client", "add", "new", node, "--sample", "manager/trades.csv", *firm, "--counterparty", broker
+        )
         yakujo("client", "sign", "new-identity", node / "onboarding/new.request.json")
         shown = " ".join(yakujo("client", "activate", node, "new.signed.json").stdout.split())
         assert "Active, but" in shown
@@ -74,7 +77,7 @@ async def report_trade(folder: Path, port: int, report: bytes) -> None:
     broker = session("BROKER", "initiator", port, target_comp_id="YAKUJO")
     async with while_progressing(120), running([broker], folder / "engine", Inbox()) as engine:
         await deliver(engine, "BROKER", "report", report)
-        await asyncio.to_thread(until, lambda: len(read_outbox(folder / "sp1", "custodian")) == 2)
+        await asyncio.to_thread(until, lambda: len(read_outbox(folder / "sp1", CUSTODIAN)) == 2)
 
 
 def read_outbox(node: Path, client: str) -> list[str]:

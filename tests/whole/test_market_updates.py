@@ -1,5 +1,6 @@
 """A network that release 0.9.0 founded is told of the new markets, and adopts them by the printed command."""
 
+import json
 import re
 import shlex
 import subprocess
@@ -53,14 +54,19 @@ def test_a_lone_provider_adopts_the_new_markets(earlier: str, tmp_path: Path):
     node = tmp_path / "my node"
     subprocess.run([earlier, "init", node, "--port", str(free_ports(3))], check=True, capture_output=True)
     settings = use_free_page_port(node)
-    with Daemon(node, program=(earlier,)):
-        pass
+    with Daemon(node, program=(earlier,)):  # until it has announced its release, it counts as a new node
+        listing = [earlier, "network", "decisions", node, "--json"]
+        until(
+            lambda: json.loads(subprocess.run(listing, capture_output=True, check=True).stdout)["installed"]
+        )
     checked = yakujo("check", node)
     assert checked.returncode == 0
     assert "new markets Denmark, International, Norway, Sweden" in " ".join(checked.stdout.split())
     with Daemon(node):
         status = yakujo("status", node)
         assert (status.returncode, find_command(status.stdout)) == (0, find_command(checked.stdout))
+        until(lambda: "upgrade is not final" in str(as_data("status", node)["market_notices"]))
+        done("node", "finalize", node)
         settings.write_text(f'ignore_shipped = ["Norway"]\n{settings.read_text()}')
         done(*find_command(checked.stdout), "--wait", "120")
         assert list_new(node) == NEW - {"Norway"}
@@ -73,7 +79,7 @@ def test_members_adopt_them_while_one_still_runs_the_earlier_release(earlier: st
     network = Consortium(tmp_path)
     with patch("node.consortium.setup.shipped_markets.get_shipped_folder") as folder:
         folder.return_value = Path(earlier).parents[2] / "conf" / "markets"
-        plan = with_shipped_markets({})
+        plan = with_shipped_markets({"contract": "matching/8"})  # the earlier release's newest
     network.found(**plan)
     sp1, sp2, sp3 = map(network.folder, SERVED)
     network.daemons["sp3"].program = (earlier,)
@@ -109,6 +115,7 @@ def test_members_adopt_them_while_one_still_runs_the_earlier_release(earlier: st
         last.program = (YAKUJO,)
         last.start()
         last.wait_until_it_runs()
+        until(lambda: yakujo("node", "finalize", sp3).returncode == 0)
         until(lambda: "market International for" in follow_notice(sp3))
         level(network, *SERVED)
         follow_notice(sp1)

@@ -1,16 +1,15 @@
 """Real daemons at two providers, while a custodian's SFTP server is down and agreed trades change."""
 
 import asyncio
-import re
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 from unittest.mock import patch
 
 import pytest
 from api_firms import RULES, Firms, build_earlier_program
 from consortium import BROKER, MANAGER, SERVED, Consortium, done, level
+from custodian_outage import AGREED, cancel, change, expect
 from scenes.nodes.running_node import until
 from scenes.peers.sshd import Sshd
 from scenes.trading.contradicted_trades import list_quantities
@@ -20,7 +19,6 @@ pytestmark = [pytest.mark.timeout(600), pytest.mark.process]
 
 CANCELLED, AMENDED, UNCHANGED, LAST = 1, 2, 3, 4
 AMENDED_TO = 7  # the number of the trade whose quantities the amendment has
-AGREED = "confirm affirm"
 
 
 @pytest.fixture
@@ -32,7 +30,8 @@ def stack() -> Iterator[ExitStack]:
 def start_providers(root: Path, stack: ExitStack, server: Sshd, **programs: str) -> Firms:
     """Run three members. The manager's custodian is on `server`. programs: those of an earlier release."""
     network = Consortium(root)
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
+    version = {"contract": "matching/8"} if programs else {}  # the newest that they have
+    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], **version)
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)
@@ -57,32 +56,6 @@ def agree_and_wait(firms: Firms, *numbers: int) -> None:
         firms.play(number, AGREED)
     query = "SELECT 1 FROM delivery WHERE client = 'manager-custodian' AND delivered IS NULL"
     until(lambda: len(firms.rows("sp2", query)) == len(list_quantities(*numbers)))
-
-
-def change(firms: Firms, number: int, request: dict[str, Any]) -> None:
-    """Have the broker request a change, and the manager consent."""
-    parties = {"broker": {"lei": BROKER}, "investor": {"lei": MANAGER}}
-    firms.send(BROKER, request | parties | {"reference": f"CHANGE-{number}"})
-    consent = {"kind": "change_response", "answers": f"CHANGE-{number}", "agreed": True}
-    firms.send(MANAGER, consent | parties | {"reference": f"CONSENT-{number}"})
-
-
-def cancel(firms: Firms, number: int) -> None:
-    change(firms, number, {"kind": "cancellation", "cancels": f"CONFIRM-{number}"})
-
-
-def expect(server: Sshd, instructed: list[int], cancelled: list[int]) -> None:
-    """Wait until the custodian has exactly the messages for these quantities, each once."""
-
-    def read() -> list[tuple[str, int]]:
-        texts = (one.read_text() for one in server.home.glob("out/[!.]*.fin"))
-        return sorted(
-            (re.search(r"23G:(\w+)", one)[1], int(re.search(r"UNIT/(\d+)", one)[1])) for one in texts
-        )
-
-    expected = [*(("CANC", one) for one in cancelled), *(("NEWM", one) for one in instructed)]
-    until(lambda: set(read()) >= set(expected))
-    assert read() == expected
 
 
 def test_the_custodian_gets_only_the_right_instructions_after_a_kill(tmp_path: Path, stack: ExitStack):

@@ -216,8 +216,9 @@ def test_two_people_end_the_afternoon(
     write(broker, first, ANSWER)
     typed = correct(manager, first)
     assert end_all(manager) == []
-    [refused] = end_all(broker, open_signed_in(browser, addresses[TEAM_LEAD], locale="en-GB"))
     third = open_signed_in(browser, address(folder / "sp3", "manager-c"), locale="en-GB")
+    end_the_tours_conflict(third)
+    [refused] = end_all(broker, open_signed_in(browser, addresses[TEAM_LEAD], locale="en-GB"))
     accept(third, refused)
     for clerk in (manager, broker):
         clerk.goto(f"{origin(clerk)}/trades?state=open")
@@ -229,6 +230,18 @@ def test_two_people_end_the_afternoon(
     answer = third.goto(f"{origin(third)}{first}")
     assert answer is not None
     assert answer.status == 404
+
+
+def end_the_tours_conflict(page: Page) -> None:
+    """Cancel the allocation that the agreed trade contradicts, and confirm the agreed figures."""
+    page.goto(f"{origin(page)}/trades/TOUR-5")
+    page.locator("summary", has_text="Cancel your trade").click()
+    page.get_by_role("button", name="Cancel this trade").click()
+    page.goto(f"{origin(page)}/trades?state=open")
+    expect(page.get_by_role("link", name="TOUR-5", exact=True)).to_have_count(0, timeout=SOON)
+    page.goto(f"{origin(page)}/trades/TOUR-B5")
+    page.get_by_role("button", name="The agreed figures are right").click()
+    expect(page.locator(".conflict")).to_have_count(0, timeout=SOON)
 
 
 def open_trades(page: Page) -> list[str]:

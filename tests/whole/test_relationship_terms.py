@@ -107,6 +107,11 @@ def has_terms(broker: Firm, investor: Firm) -> bool:
     return state.agreed.find_version((broker.lei, investor.lei), datetime.date(2026, 11, 20)) > 1
 
 
+def list_statuses(investor: Firm) -> dict[str, str]:
+    own = (one for one in as_data("trades", NODE) if one["investor"] == investor.name)
+    return {one["trade_date"]: one["status"] for one in own}
+
+
 def draft_pair() -> tuple[Firm, Firm]:
     broker, investor = Firm("broker"), Firm("investor")
     broker.add(investor)
@@ -123,8 +128,7 @@ def test_the_first_trade_may_differ_by_the_signed_yen_and_no_more():
     investor.add(
         broker, options=f"--sample trades.csv --bic EXAMJPJT --funds funds.csv {lists} manager-ssis.csv"
     )
-    shown = broker.add(investor, options=f"--sample theirs.csv --bic EXSCJPJT {lists} broker-ssis.csv")
-    assert "commission may differ by up to 1 JPY" in shown
+    broker.add(investor, options=f"--sample theirs.csv --bic EXSCJPJT {lists} broker-ssis.csv")
     for one in (broker, investor):
         assert "commission may differ by up to 1 JPY" in one.sign(*ACCEPT)
     shown = activate(broker, investor)
@@ -139,7 +143,81 @@ def test_the_first_trade_may_differ_by_the_signed_yen_and_no_more():
         Path("next.csv").write_text(first + later.replace("11-20", "11-19").replace("11-25", "11-24"))
         Path("next.csv").rename(inbox / "trades.csv")
     expected = {"2026-11-20": "MAGR", "2026-11-19": "MISM"}
-    until(lambda: {one["trade_date"]: one["status"] for one in as_data("trades", NODE)} == expected)
+    until(lambda: list_statuses(investor) == expected)
+
+
+def add_with_tolerances(firm: Firm, other: Firm, rows: str) -> str:
+    """Draft a firm from the first provider's files, and its own list of tolerances."""
+    is_broker, folder = firm.role == "broker", Path(f"{firm.name}-files")
+    folder.mkdir(exist_ok=True)
+    for name in (
+        "securities.csv",
+        *(["broker-ssis.csv"] if is_broker else ["funds.csv", "manager-ssis.csv"]),
+    ):
+        shutil.copy(name, folder)
+    (folder / "day.csv").write_text(write_trade(other, 0))
+    (folder / "limits.csv").write_text(f"Field,Currency,Limit,Whose figure settles\n{rows}")
+    return firm.add(other, options=f"--handover {folder} --prepared-by Sato")
+
+
+def write_trade(other: Firm, number: int, more: int = 0) -> str:
+    """Write the sale of 1,000 shares for 2,000,000 yen, less 2,000 yen of commission and some more."""
+    head = (
+        "Trade Ref,Order ID,Counterparty LEI,ISIN,Side,Trade Date,Settlement Date,Market,Currency,Price,Fund"
+    )
+    terms = (
+        f"T{number},O{number},{other.lei},JP3633400001,Sell,2026-11-{20 - number},2026-11-25,XTKS,JPY,2000,F1"
+    )
+    amounts = f"1000,{2000 + more},0,{1998000 - more}"
+    return f"{head},Quantity,Commission,Consumption Tax,Net Amount\n{terms},{amounts}\n"
+
+
+@pytest.mark.parametrize(("settles", "amount"), [("", "1997970"), ("ours", "1998000")])
+def test_a_difference_within_the_stricter_limit_settles_at_the_chosen_figure(settles: str, amount: str):
+    broker, investor = Firm("broker"), Firm("investor")
+    add_with_tolerances(broker, investor, "Net amount,JPY,100,")
+    add_with_tolerances(investor, broker, f"Net amount,JPY,30,{settles}")
+    banks = {one: f"{one.name}-bank" for one in (broker, investor)}
+    for firm, bic in ((broker, "EXSCJPJT"), (investor, "CUSTJPJT")):
+        run("client", "add", banks[firm], NODE, "--custodian", bic, "--institution", firm.lei)
+    for firm in banks:
+        shown = firm.sign(*ACCEPT)
+        assert "net amount may differ by up to 30 JPY" in shown
+        assert f"the {'asset manager' if settles else 'broker'}'s amounts settle" in shown
+    assert "have agreed their terms" in run(
+        "client", "activate", NODE, broker.signed, investor.signed, *banks.values()
+    )
+
+    for number, more in ((1, 31), (2, 30)):
+        for firm, text in (
+            (investor, write_trade(broker, number)),
+            (broker, write_trade(investor, number, more)),
+        ):
+            until((inbox := NODE / "exchange" / firm.name / "in").is_dir)
+            Path("next.csv").write_text(text)
+            Path("next.csv").rename(inbox / f"{number}.csv")
+
+    def list_amounts(bank: str):
+        files = (one for one in (NODE / "exchange" / bank / "out").glob("[!.]*") if one.is_file())
+        return [found for one in files for found in re.findall(r":19A::SETT//JPY(\d+),", one.read_text())]
+
+    until(lambda: list_statuses(investor) == {"2026-11-19": "MISM", "2026-11-18": "MAGR"})
+    until(lambda: all(map(list_amounts, banks.values())))
+    assert [list_amounts(one) for one in banks.values()] == [[amount], [amount]]
+
+
+def test_terms_that_were_signed_before_the_other_firm_stated_stricter_limits_are_not_submitted():
+    broker, investor = Firm("broker"), Firm("investor")
+    add_with_tolerances(broker, investor, "Net amount,JPY,100,")
+    broker.sign(*ACCEPT)
+    assert "send it again" in add_with_tolerances(investor, broker, "Net amount,JPY,30,")
+    investor.sign(*ACCEPT)
+    assert "exceed the tolerances stated since" in activate(broker, investor)
+    assert (has_terms(broker, investor), investor.has_proposal(), broker.has_proposal()) == (
+        False,
+        False,
+        True,
+    )
 
 
 def test_an_older_script_signs_no_terms_and_no_mandate():
@@ -230,7 +308,7 @@ def enrol_apart(broker: Firm, investor: Firm) -> None:
     [shared] = re.findall(r"first puts (\S+)", broker.draft(YEN, investor))
     investor.request.parent.mkdir()
     shutil.copy(shared, investor.request.parent)
-    assert "as its provider proposes" in investor.draft(RuleCure(), broker)
+    assert "as its provider proposes" in investor.add(broker)
     for one, voter in ((investor, broker.node), (broker, investor.node)):
         one.sign(*ACCEPT)
         [vote] = re.findall(r"approve (\w+)", yakujo("client", "activate", one.node, one.signed).stderr)

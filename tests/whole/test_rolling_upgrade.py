@@ -1,4 +1,4 @@
-"""Real daemons upgrade from release 0.8.0, go back to it with `downgrade --to`, and upgrade again."""
+"""Real daemons upgrade from release 0.9.0, go back to it with `downgrade --to`, and upgrade again."""
 
 import hashlib
 import json
@@ -48,7 +48,7 @@ file.close_store(store, path)
 
 @pytest.fixture(scope="module")
 def earlier() -> str:
-    return build_earlier_program()
+    return build_earlier_program("0.9.0")
 
 
 def start(network: Consortium, sp: str, program: str) -> None:
@@ -159,7 +159,8 @@ def admit_guest(firms: Firms) -> str:
 
 def start_members(root: Path, stack: ExitStack, program: str) -> Firms:
     network = Consortium(root)
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
+    relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
+    network.found(relationships=relationships, contract="matching/8")  # the earlier release's newest
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     for lei in firms.at:
@@ -189,17 +190,16 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
             return [one["verdict"] for one in checks if one["subject"] == "recent work"]
 
         assert upgrade("sp1") == upgrade("sp2") == ["ok"]
-        firms.play(HELD, CANCELLED_FIRST)
+        firms.play(HELD, CANCELLED_FIRST)  # which both releases hold
         until(lambda: len(firms.rows("sp1", "SELECT 1 FROM hold WHERE instr(hold, 'conflict')")) == 2)
         traffic.expect()
 
         with traffic.flowing():
             network.daemons["sp1"].end()
-            held = re.findall(r"(\w+), trade \w+, fund F\d: held", refuse(folder, "--to", earlier))
-            done("node", "downgrade", folder, "--to", earlier, *(f"--confirm={one}" for one in held))
+            assert done("node", "downgrade", folder, "--to", earlier).count(", fund F") == 2
             start(network, "sp1", earlier)
             traffic.trade_with_guest()
-        firms.answer(HELD)  # which releases the manager's side
+        firms.answer(HELD)
         traffic.expect(HELD)
         firms.get(BROKER, "/v1/queue")
         subprocess.run([earlier, "ledger", "audit", folder], check=True)
@@ -207,7 +207,7 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
         upgrade("sp1")
         upgrade("sp3")
         level(network, *SERVED)
-        with traffic.flowing():  # these trades' answers are packed
+        with traffic.flowing():
             traffic.trade_with_guest()
         traffic.expect(HELD)
         traffic.answer_instructions()
@@ -219,8 +219,7 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
         level(network, *SERVED)
         done("ledger", "audit", folder)
         network.daemons["sp3"].end()
-        for options in ((), ("--to", earlier)):
-            assert "answers are packed on the ledger" in refuse(tmp_path / "sp3", *options)
+        assert "answers are packed on the ledger" in refuse(tmp_path / "sp3")
         print(
             f"trades: {len(traffic.with_manager)} with the manager, {len(traffic.with_guest)} with the guest"
         )
@@ -233,19 +232,18 @@ def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: st
         network.daemons[OLD].end()
         folder = network.folder(OLD)
         assert "--to" in refuse(folder)
-        assert "is not release 0.8.0" in refuse(folder, "--to", YAKUJO)
+        assert "is not release 0.9.0" in refuse(folder, "--to", YAKUJO)
 
-        file = folder / "clients/broker-files.toml"
+        file = folder / "node.toml"
         before = file.read_text()
-        edit(file, affirmations="automatic")
+        edit(file, ignore_shipped=["Norway"])
         assert re.search(
-            f"0.8.0 finds an error in settings: {file}.*affirmations", refuse(folder, "--to", earlier)
+            f"0.9.0 finds an error in settings: {file}.*ignore_shipped", refuse(folder, "--to", earlier)
         )
         file.write_text(before)
         shutil.copytree(CONF.parent / "mappings/fix44", tmp_path / "own")
-        edit(file, mappings="../../own")
-        (tmp_path / "own/AS.toml").unlink()  # only this release falls back on the shipped one
-        assert "0.8.0 finds an error in client broker-files" in refuse(folder, "--to", earlier)
+        edit(folder / "clients/broker-files.toml", mappings="../../own")  # these have `[[objects]]`
+        assert "0.9.0 finds an error in client broker-files" in refuse(folder, "--to", earlier)
         shutil.copytree(Path(earlier).parents[2] / "mappings/fix44", tmp_path / "own", dirs_exist_ok=True)
 
         for sp in NODES:
@@ -265,7 +263,7 @@ def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: st
 
 
 async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tmp_path: Path, earlier: str):
-    firms = TwoProviders(tmp_path, instructs=False)
+    firms = TwoProviders(tmp_path, instructs=False, contract="matching/8")
     node = firms.scene.sp1
     archiver = Archiver(node)
     async with running(firms.scene):
@@ -278,6 +276,5 @@ async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tm
         roll_back(node.settings, node.network, (), list)
         command = [Path(earlier).with_name("python"), "-I", "-c", RECALL, node.folder / "yakujo.db", source]
         subprocess.run(command, check=True)  # noqa: ASYNC221 - the other nodes are idle
-        assert (count_live(node, "said"), count_live(node, "journal")) == (4, 0)
         await node.start()
-        assert count_live(node, "journal") == 4
+        assert (count_live(node, "said"), count_live(node, "journal")) == (4, 4)

@@ -57,7 +57,7 @@ def add_firm(name: str, options: str, trades: str, ssi: str) -> None:
     Path(f"{name}.csv").write_text(trades)
     Path("ssis.csv").write_text(ssi)
     lists = "--ssis ssis.csv --prepared-by Sato"
-    with patch("node.cli.client_add.run_rehearsal"):  # it is slow, and only the bank's matters here
+    with patch("node.cli.client_proof.run_rehearsal"):  # it is slow, and only the bank's matters here
         run(f"client add {name} sp1 --sample {name}.csv --name {name} {lists} {options}")
 
 

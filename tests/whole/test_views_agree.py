@@ -15,10 +15,11 @@ from simulation_plan import draw_desk_plan
 from adapters.clock import current_time
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.breaks.settlement_queue import list_settlement_problems
-from node.reporting.breaks.verdicts import find_action_required
+from node.reporting.breaks.settlement_search import find_task_trades
 from node.reporting.stats.touch_figures import TouchCounter
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.search_query import parse_search_line
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.work_queue import WorkQueueReader
 
@@ -33,7 +34,7 @@ LATER = (
 def compare_views(view, index, queue, day, seen):
     """Compare each view of each trade with the rows of Today."""
     firm, at, days = queue.institution_lei, queue.at, DateRange(day, day)
-    searched = find_action_required(queue)
+    searched = find_task_trades(queue, parse_search_line("needs you", day))
     fails = {item.trade.id for item in list_settlement_problems(view, index, firm, days, at)}
     touched = {touch.trade for touch in TouchCounter().read(view, index, firm, days, at)}
     for trade in index.list_day(firm, day, only_open=False):

@@ -34,6 +34,7 @@ def test_open_trades_go_on_after_the_vote(tmp_path: Path):
     bonds = tmp_path / "bonds.csv"
     bonds.write_text(BONDS, encoding="utf-8")
     with Daemon(folder) as daemon:
+        until(lambda: yakujo("node", "finalize", folder).returncode == 0)
         until(lambda: "matching/5" in str(as_data("decisions", folder)["installed"]))
         assert "need matching/5: vote on it first" in yakujo("propose", "master-data", bonds, folder).stderr
         assert as_data("propose", "contract", "matching/5", folder)["in_effect"]

@@ -59,6 +59,8 @@ def read_number(cell: GridCell, mark: str) -> Number | None:
 @lru_cache(maxsize=4096)
 def read_number_text(text: str, mark: str) -> Number | None:
     """Read a text as a number with the given decimal mark; None where it is none."""
+    if text.isascii() and text.isdigit() and len(text) <= DIGITS_MAX:  # fast path
+        return Number(Decimal(text))
     if len(text) > _CHARACTERS_MAX:
         return None
     digits, currency = unicodedata.normalize("NFKC", text).strip().removeprefix("@").lstrip(), ""
@@ -81,6 +83,8 @@ def read_number_text(text: str, mark: str) -> Number | None:
 
 def read_thirty_seconds(text: str) -> Decimal | None:
     """Read a bond price such as 99-16, 99-16+ or 99-16 1/4. A third digit counts eighths of a 32nd."""
+    if text.isascii() and "-" not in text:  # fast path
+        return None
     found = _THIRTY_SECONDS.fullmatch(unicodedata.normalize("NFKC", text))
     if found is None:
         return None
@@ -106,6 +110,7 @@ def is_blank(text: str) -> bool:
     return not text or is_dash(text, "JPY")
 
 
+@lru_cache(maxsize=1024)  # a file has few dates
 def read_date(text: str, order: str, uploaded: date | None) -> date | None:
     """Read a text as a date; None where it is none, or has two meanings and `order` is empty."""
     if len(text) > _CHARACTERS_MAX:
@@ -129,6 +134,7 @@ def read_date(text: str, order: str, uploaded: date | None) -> date | None:
     return None if is_year_last else day
 
 
+@lru_cache(maxsize=1024)
 def read_timestamp(text: str) -> datetime | None:
     """Read an ISO time with an offset; None for other text, and for midnight, which stands for its date."""
     try:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import islice
 from typing import Final
 
@@ -41,6 +42,7 @@ from canonical.problems import Rule
 __all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_grids", "read_sheet"]
 
 _CELL_CHARACTERS: Final = DelimitedLimits().characters_max
+_SHARED_CELLS_MAX: Final = 4_096  # most texts recur in nearby rows, which then share one cell
 _TOP_CHARACTERS: Final = 2_000
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
@@ -96,6 +98,7 @@ def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
     if declared := DECLARED_DELIMITER.match(text):
         text = text[declared.end() :]
     rows: list[GridRow] = []
+    read_cell = lru_cache(_SHARED_CELLS_MAX)(_read_text_cell)
     for row in scan_rows(
         normalize_quotes(text, delimiter), layout.model_copy(update={"delimiter": delimiter})
     ):
@@ -103,9 +106,12 @@ def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
             raise FileRejectedError(row.problem)
         if len(rows) > layout.limits.rows_max:
             raise FileRejectedError(report_too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
-        cells = tuple(GridCell(cell) if cell else EMPTY for cell in map(normalize_cell, row.cells))
-        rows.append(GridRow(row.line, cells))
+        rows.append(GridRow(row.line, tuple(map(read_cell, row.cells))))
     return Grid(_pad(rows), delimiter=delimiter)
+
+
+def _read_text_cell(written: str) -> GridCell:
+    return GridCell(text) if (text := normalize_cell(written)) else EMPTY
 
 
 def decode_table(raw: bytes) -> str:
@@ -221,7 +227,9 @@ def _pad(rows: Sequence[GridRow]) -> tuple[GridRow, ...]:
         )
     places = range(filled[-1] + 1) if filled and filled[-1] < COLUMNS_MAX else filled
     return tuple(
-        replace(row, cells=tuple(row.cells[at] if at < len(row.cells) else EMPTY for at in places))
+        row
+        if places == range(len(row.cells))
+        else replace(row, cells=tuple(row.cells[at] if at < len(row.cells) else EMPTY for at in places))
         for row in rows
         if any(cell.text for cell in row.cells)
     )

@@ -134,6 +134,10 @@ def find_header_row(rows: Sequence[DelimitedRow], layout: DelimitedLayout) -> in
     """
     first = find_known_columns(rows[0].cells, layout)
     if rows[0].problem is None and len(first) >= max(len(layout.must_have), 1):
+        # A lone cell may be a title, such as "Fund", that repeats a heading of a row below.
+        if sum(bool(cell.strip()) for cell in rows[0].cells) == 1:
+            below = enumerate(rows[:HEADER_ROWS_MAX])
+            return next((at for at, row in below if find_known_columns(row.cells, layout) > first), 0)
         has_second = len(rows) > 1 and isinstance(rows[1], SheetRow)
         return 1 if has_second and find_known_columns(rows[1].cells, layout) > first else 0
     named = [

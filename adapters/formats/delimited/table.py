@@ -6,7 +6,7 @@ stream, by the same vocabulary.
 
 import hashlib
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property
@@ -126,7 +126,7 @@ class Table:
     def columns(self) -> tuple[TableColumn, ...]:
         """The columns that have any value."""
         every = (
-            TableColumn(index, names, tuple(_own_value(row.cells[index]) for row in self.trade_rows))
+            TableColumn(index, names, _list_own_values(row.cells[index] for row in self.trade_rows))
             for index, names in enumerate(self.names)
         )
         return tuple(column for column in every if any(column.values) or column.index in self.kept)
@@ -146,11 +146,11 @@ def find_table(grid: Grid, is_fund: Callable[[str], object] = lambda _: False) -
     """Sort the rows of a grid. is_fund: recognises the codes of funds, which may look like figures."""
     first, end = _find_header(grid.rows, is_fund)
     header, below = grid.rows[first:end], grid.rows[end:]
-    fullest = max((len(texts_of(row)) for row in (*header, *below)), default=0)
-    repeated = {tuple(texts_of(row)) for row in header}
+    repeated, texts = [*map(texts_of, header)], [*map(texts_of, below)]
+    fullest = max(map(len, (*repeated, *texts)), default=0)
     body = tuple(
-        (RowKind.HEADER if tuple(texts_of(row)) in repeated else _kind_of(row, fullest, is_fund), row)
-        for row in below
+        (RowKind.HEADER if own in repeated else _kind_of(row, own, fullest, is_fund), row)
+        for row, own in zip(below, texts, strict=True)
     )
     meanings = [find_meaning(cell.text) for row in header[-1:] for cell in row.cells]
     body = tuple(
@@ -281,8 +281,7 @@ def _names_of(header: Sequence[GridRow], width: int) -> tuple[tuple[str, ...], .
     return tuple(map(tuple, names))
 
 
-def _kind_of(row: GridRow, fullest: int, is_fund: Callable[[str], object]) -> RowKind:
-    texts = texts_of(row)
+def _kind_of(row: GridRow, texts: list[str], fullest: int, is_fund: Callable[[str], object]) -> RowKind:
     # The count in a trailer such as "TRL,2" may equal a fund's code. A single letter may be a ticker.
     is_trailer = len(texts) == _NOTE_CELLS_MAX and len(texts[0]) > 1 and parse_row_count(texts) is not None
     if any(map(is_fund, texts[:1] if is_trailer else texts)):
@@ -295,8 +294,10 @@ def _kind_of(row: GridRow, fullest: int, is_fund: Callable[[str], object]) -> Ro
     return RowKind.NOTE if is_short else RowKind.TRADE
 
 
-def _own_value(cell: GridCell) -> str:
-    return "" if cell.merged_from == "left" or is_ditto(cell.text) or is_blank(cell.text) else cell.text
+def _list_own_values(cells: Iterable[GridCell]) -> tuple[str, ...]:
+    texts = ["" if cell.merged_from == "left" else cell.text for cell in cells]
+    unstated = {text for text in set(texts) if is_ditto(text) or is_blank(text)}
+    return tuple("" if text in unstated else text for text in texts) if unstated else tuple(texts)
 
 
 def _kind_of_values(column: TableColumn) -> str:

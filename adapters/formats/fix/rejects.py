@@ -34,10 +34,14 @@ _CHAINS: Final = {
 }
 
 
-def read_reject(message: NativeMessage, dictionary: FixDictionary) -> ClientReject | None:
-    """Read a reject, however incomplete it is; None for any other message."""
-    if (tag := _REASON_TAGS.get(message.message)) is None:
-        return None
+def is_reject(message: NativeMessage) -> bool:
+    """Return whether a message is a Reject or a BusinessMessageReject."""
+    return message.message in _REASON_TAGS
+
+
+def read_reject(message: NativeMessage, dictionary: FixDictionary) -> ClientReject:
+    """Read a reject, however incomplete it is."""
+    tag = _REASON_TAGS[message.message]
     texts = {tag: text for tag, text in message.fields.items() if isinstance(text, str)}
     reason = [f"35={message.message}"]
     if _NUMBER(code := texts.get(tag, "")):

@@ -115,6 +115,8 @@ class FixSettings(FormatSettings):
 
     @override
     def read_reject(self, message: NativeMessage) -> ClientReject | None:
+        if not rejects.is_reject(message):  # finding the dictionary reads the disk
+            return None
         version, _ = _APPLICATION.get(self.begin_string, (self.begin_string, ""))
         return rejects.read_reject(message, load(get_installed_path(version)))
 

@@ -12,11 +12,10 @@ from typing import Any, NamedTuple
 from adapters.format import Fields
 from adapters.formats.swift_mt.findings import ComponentFault, MtFindings
 from adapters.formats.swift_mt.layout import MtSequence
-from adapters.formats.swift_mt.read_value import read_value
+from adapters.formats.swift_mt.read_value import KEPT_CHARACTERS_MAX, read_value
 from canonical.problems import Rule
 
 DEPTH_MAX = 16  # real messages nest at most four sequences
-KEPT_CHARACTERS_MAX = 100
 UNQUALIFIED = ("23", "28", "35")
 _FIELD_START = re.compile(r"\n:(?=[0-9]{2}[A-Z]?:)")
 _MARGIN = r"((?:[^\S\n]|>)++)"  # indentation or quoting added by email

@@ -18,6 +18,7 @@ from canonical.problems import Rule
 Components = Mapping[str, str]
 Value = tuple[Components, tuple[ComponentFault, ...]]
 
+KEPT_CHARACTERS_MAX = 100  # of a field that is cached
 NEGATIVE = "N"
 NUMBERS = ("amount", "price", "rate", "quantity", "number")
 _LETTERS = "ABCDEFHLPQRSU"
@@ -31,6 +32,11 @@ _LOCAL_LINE = re.compile(r"/([A-Z]{2})/([^/\s]+)")
 
 def read_value(tag: str, text: str) -> Value:
     """Parse a field's value into components and faults. tag: such as "19A". text: "//JPY5691,"."""
+    return (_parse if len(text) <= KEPT_CHARACTERS_MAX else _parse.__wrapped__)(tag, text)
+
+
+@lru_cache(maxsize=64)  # a value is parsed when it is written, and again when its message is read back
+def _parse(tag: str, text: str) -> Value:
     if "\n" in text:
         text = "\n".join(line.rstrip() for line in text.split("\n") if line.strip())
     if tag == "35B":

@@ -16,12 +16,11 @@ from adapters.formats.swift_mt.free_text import wrap_text
 from adapters.formats.swift_mt.layout import FieldInSequence, MtSequence, load_written_layout
 from adapters.formats.swift_mt.network_rules import check_outgoing
 from adapters.formats.swift_mt.numbers import write_number
-from adapters.formats.swift_mt.read_value import NEGATIVE, NUMBERS, read_value
+from adapters.formats.swift_mt.read_value import KEPT_CHARACTERS_MAX, NEGATIVE, NUMBERS, read_value
 from canonical.currencies import MINOR_UNITS
 
 LINE_END = "\r\n"
 DESCRIPTION_LINES = 4
-KEPT_CHARACTERS_MAX = 100
 WITH_MOMENT = "98E"  # its date, time and offset are one component in the tree
 _BIC = re.compile(r"([A-Z]{6}[A-Z0-9]{2})([A-Z0-9]{3})?")
 _ERROR_CODE = re.compile(r"[A-Z]\d\d(?=:)")

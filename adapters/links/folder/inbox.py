@@ -170,7 +170,8 @@ class FolderInbox:
             except OSError as error:
                 return error
             if not os.access(folder, os.W_OK | os.X_OK):
-                return OSError(errno.EACCES, os.strerror(errno.EACCES), str(folder))
+                code = errno.ENOTDIR if folder.is_file() else errno.EACCES
+                return OSError(code, os.strerror(code), str(folder))
         return None
 
     def _note_strangers(self, names: set[str]) -> None:

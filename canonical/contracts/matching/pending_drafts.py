@@ -6,6 +6,7 @@ It reads the state of any matching version, and belongs to none.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.draft import (
     collect_cancelled,
@@ -16,6 +17,7 @@ from canonical.contracts.matching.v6.draft import (
 )
 from canonical.contracts.matching.v6.pending import Request, Requests, list_requests, list_withdrawn
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import sends_singly
 from canonical.contracts.matching.v6.statement import collect_accounts
 from canonical.contracts.matching.v6.storage import Change, change_key, requests_key
 from canonical.contracts.state import View, Working
@@ -66,6 +68,12 @@ def read_drafts(view: View, trade: str) -> list[Draft]:
     roles = dict.fromkeys((change.by, *(one.change.by for one in requests)))
     differences = (stored and stored.differences) or () if len(roles) > 1 else None
     return [_read_draft(book, side, select_draft(requests, role), differences) for role in roles]
+
+
+def is_sent_singly(view: View, half: Half) -> bool:
+    """Return whether a side's firm has named one fund in each message, and stated no block by itself."""
+    book = Book(Working(view), half.broker, half.investor)
+    return sends_singly(book, book.get(half.id))
 
 
 def _read_draft(

@@ -145,6 +145,10 @@ class BadCiphertextError(EncryptionError):
     """An encrypted entry was altered, moved to another context, or made under another secret."""
 
 
+class UnreadableRecordError(BadCiphertextError):
+    """An entry decrypts, but this release cannot read its record. A later release may have written it."""
+
+
 class UnknownSuiteError(EncryptionError):
     """An entry uses an encryption suite that only a newer release can read."""
 

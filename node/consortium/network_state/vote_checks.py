@@ -30,6 +30,10 @@ TAKEOVER_MEMBERS_MIN = 3  # a majority of the nats-servers must outlive one host
 _DEFAULT_RULES = Rules()
 
 
+class ReleaseLackingError(ActRejectedError):
+    """An act needs a release that a node has not announced."""
+
+
 def check_activation(
     act: ActivateContract,
     contracts: ContractHistory,
@@ -133,7 +137,7 @@ def check_releases(
         announced = installed.get(member.sp, installed.get(member.provider, ()))  # it may not have run yet
         names = {each.partition(":")[0] for each in announced}
         if not names & versions:
-            raise ActRejectedError(
+            raise ReleaseLackingError(
                 f"{member.sp} runs a release that does not support {feature}: wait until it upgrades"
             )
 

@@ -3,9 +3,11 @@
 The build imports this module too, so it uses the standard library alone.
 """
 
+import re
 import subprocess
 import tomllib
-from importlib.metadata import distribution, distributions
+from functools import cache
+from importlib.metadata import Distribution, distribution, distributions
 from pathlib import Path
 
 import node
@@ -13,18 +15,35 @@ import node
 ROOT = Path(node.__file__).resolve().parent.parent
 COMMIT_FILE = "commit"  # in a wheel's extra metadata
 GIT_SECONDS_MAX = 10
+UNNUMBERED = "0.9.0 or earlier"  # the releases that tell other hosts no number
+
+
+@cache
+def read_release() -> str:
+    """Return this release's three numbers, such as "0.4.0", by which hosts compare their releases."""
+    version = _read_source_version(ROOT) or _find_distribution(ROOT).version
+    return ".".join(re.findall(r"\d+", version)[:3])
+
+
+def is_earlier(release: str | None, than: str) -> bool:
+    """Return whether a release precedes another. None: one that was too early to state its number."""
+    return release is None or [*map(int, release.split("."))] < [*map(int, than.split("."))]
 
 
 def describe_version(root: Path = ROOT) -> str:
     """Return a line such as "yakujo 0.4.0 (commit 1a2b3c4)". root: the folder that holds the packages."""
     version = _read_source_version(root)  # the metadata of an editable install can be out of date
     if version is None:
-        beside_the_code = distributions(name="yakujo", path=[str(root)])
-        installed = next(iter(beside_the_code), None) or distribution("yakujo")
+        installed = _find_distribution(root)
         version, commit = installed.version, installed.read_text(f"extra_metadata/{COMMIT_FILE}")
     else:
         commit = find_commit(root)
     return f"yakujo {version} (commit {commit or 'unknown'})"
+
+
+def _find_distribution(root: Path) -> Distribution:
+    beside_the_code = distributions(name="yakujo", path=[str(root)])
+    return next(iter(beside_the_code), None) or distribution("yakujo")
 
 
 def _read_source_version(root: Path) -> str | None:

@@ -222,6 +222,15 @@ class UnknownEntry:
     kind: int
     raw: bytes
 
+    @property
+    def key_id(self) -> bytes | None:
+        """The secret that it names, if it has the form of a sealed entry."""
+        match cbor.decode(self.raw):
+            case [_, int(), bytes() as key_id, *_] if len(key_id) == KEY_ID_BYTES:
+                return key_id
+            case _:
+                return None
+
 
 PublicEntry: TypeAlias = (
     CheckpointEntry

@@ -2,6 +2,7 @@
 
 Two systems that round one exact amount differ by at most a minor unit. The term tolerates that on each
 rounded amount, and the sum of these units on the net amount. It is written as ordinary tolerances.
+Once a firm is seen to round to five centimes, the term for francs has four centimes in place of each unit.
 """
 
 from collections.abc import Iterable, Iterator
@@ -22,17 +23,25 @@ from node.core.rules.rule_cures import (
     takes_limits,
 )
 
+CASH_STEPS: Final = {"CHF": Decimal("0.05")}
+"""The smallest coin, where firms round their charges to it."""
 _PARTS: Final = tuple(field for field in ROUNDED_FIELDS if field != "net")
 
 
 def build_rounding_term(
-    rules: Rules, currencies: Iterable[str], *, with_fees: bool
+    rules: Rules, currencies: Iterable[str], *, with_fees: bool, seen: Iterable[RoundingTolerance] = ()
 ) -> tuple[RoundingTolerance, ...]:
-    """Return the term for some rules. with_fees: the network can tolerate a difference in fees."""
+    """Return the term for some rules.
+
+    with_fees: the network can tolerate a difference in fees. seen: the roundings that the firms have had.
+    """
+    charges = [one for one in seen if one.field in _PARTS]
     parts = [field for field in _PARTS if with_fees or field != "fees"]
     term = list[RoundingTolerance]()
     for currency in MINOR_UNITS.keys() & currencies:
         unit = Decimal(1).scaleb(-MINOR_UNITS[currency])
+        if currency in CASH_STEPS and any(one.currency == currency and one.limit > unit for one in charges):
+            unit = CASH_STEPS[currency] - unit
         term.append(RoundingTolerance(currency, "block", "gross", unit))
         term += (RoundingTolerance(currency, "fund", field, unit) for field in parts)
         term.append(RoundingTolerance(currency, "fund", "net", len(parts) * unit))

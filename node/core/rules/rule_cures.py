@@ -1,7 +1,7 @@
 """The cures that are part of a relationship's rules: tolerances for rounding, and automatic steps."""
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -98,7 +98,8 @@ def read_cure(rules: Rules) -> RuleCure:
         if one.below is not None and one.above is not None
     )
     agreeing = tuple(name for name in AGREEING_RULES if getattr(rules.agreeing, name))
-    return RuleCure(merge_tolerances(tolerances), agreeing, _find_holder(rules) or Holder.BROKER)
+    holds = _find_holder(rules) or _find_holder(rules, _PLACES) or Holder.BROKER
+    return RuleCure(merge_tolerances(tolerances), agreeing, holds)
 
 
 def find_added_cure(before: Rules, after: Rules) -> RuleCure:
@@ -130,7 +131,7 @@ def describe_rule_cure(cure: RuleCure) -> Iterator[CodedText]:
         }
         if limits:
             yield CodedText(f"cure_within_{level}_{field}", amounts=format_limits(limits))
-    if any(tolerance.field in ROUNDED_FIELDS for tolerance in cure.tolerances):
+    if cure.tolerances:
         yield CodedText(f"cure_holds_{cure.holds}")
     yield from (CodedText(f"cure_rule_{name}") for name in cure.agreeing)
 
@@ -148,8 +149,8 @@ def _get_tolerance(rules: Rules, level: str, field: str) -> Tolerance:
     return (rules.compare.block if level == "block" else rules.compare.fund).tolerances[field]
 
 
-def _find_holder(rules: Rules) -> Holder | None:
-    found = (_get_tolerance(rules, *place) for place in reversed(_AMOUNT_PLACES))
+def _find_holder(rules: Rules, places: Sequence[tuple[str, str]] = _AMOUNT_PLACES) -> Holder | None:
+    found = (_get_tolerance(rules, *place) for place in reversed(places))
     return next((one.holds for one in found if one.allows_deviation), None)
 
 

@@ -12,7 +12,7 @@ import sqlite3
 import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from io import FileIO
 from pathlib import Path
 from typing import Any, Literal, Protocol
@@ -207,5 +207,8 @@ def _inode(store: Path) -> _Inode:
 
 def fetch_all(connection: sqlite3.Connection, query: str, *values: object) -> list[Any]:
     """Run a query, close its cursor and return all rows."""
-    with closing(connection.execute(query, values)) as cursor:
+    cursor = connection.execute(query, values)
+    try:
         return cursor.fetchall()
+    finally:
+        cursor.close()

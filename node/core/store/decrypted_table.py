@@ -59,6 +59,12 @@ def delete_at(connection: sqlite3.Connection, position: int) -> None:
     connection.execute(declare("DELETE FROM said WHERE position = ?", "said", position=1), (position,))
 
 
+def count_live_under(connection: sqlite3.Connection, key_id: bytes) -> int:
+    """Count the submissions under a day secret, without those of archived trades."""
+    query = "SELECT COUNT(*) FROM main.said WHERE key_id = ?"
+    return int(fetch_all(connection, declare(query, "said"), key_id)[0][0])
+
+
 def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
     """Add the submissions under a day secret to the temporary table `gone`.
 
@@ -144,7 +150,7 @@ def submissions_of(
     return (_parse_recent(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
 
 
-@lru_cache(maxsize=4)  # copies, checks and instructions read a trade's submissions in turn
+@lru_cache(maxsize=8)  # copies, checks and instructions read a trade's submissions in turn
 def _parse_recent(text: str) -> Submission:
     return SUBMISSION.validate_json(text)
 
@@ -464,4 +470,4 @@ def list_accepted_texts(connection: sqlite3.Connection, sources: Iterable[str], 
 
 def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:
     """Run a query now; parse each row's first column only when it is needed."""
-    return (SUBMISSION.validate_json(row[0]) for row in fetch_all(connection, query, *values))
+    return (_parse_recent(row[0]) for row in fetch_all(connection, query, *values))

@@ -151,6 +151,14 @@ def list_queued(connection: sqlite3.Connection) -> list[tuple[str, str]]:
     return fetch_all(connection, declare(query, "delivery"))
 
 
+def list_queued_between(connection: sqlite3.Connection, after: int, upto: int, limit: int) -> list[Any]:
+    """Return number, reference and outcome id of the first undelivered messages to custodians in a range."""
+    query = """SELECT number, substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
+        WHERE number > ? AND number <= ? AND delivered IS NULL AND status GLOB '* instruction'
+        ORDER BY number LIMIT ?"""
+    return fetch_all(connection, declare(query, "delivery"), after, upto, limit)
+
+
 def list_new_after(connection: sqlite3.Connection, client: str, after: int, limit: int) -> list[Any]:
     """Return number and reference of a custodian's undelivered new instructions after a number."""
     query = """SELECT number, substr(id, 1, instr(id, '-') - 1) FROM delivery

@@ -262,6 +262,12 @@ def delete(connection: sqlite3.Connection, reference: str) -> None:
     connection.execute(declare(query, "instruction", text=1), (reference,))
 
 
+def is_instructed(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether an instruction's stored standing is `instructed`, without loading the instruction."""
+    query = "SELECT 1 FROM instruction WHERE reference = ? AND standing = 'instructed'"
+    return bool(fetch_all(connection, declare(query, "instruction", text=1), reference))
+
+
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the instructions that follow from the submissions listed in the temporary table `gone`."""
     query = "DELETE FROM instruction WHERE position IN (SELECT position FROM gone)"

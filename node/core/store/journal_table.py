@@ -83,6 +83,11 @@ def insert(connection: sqlite3.Connection, rows: Iterable[JournalRow]) -> None:
         connection.execute(statement, (deal, *summary, f"{text.removesuffix(']').removesuffix(unused)}]"))
 
 
+def has_stances(text: str) -> bool:
+    """Return whether a stored entry begins or ends an objection."""
+    return bool(_parse(text).stances)
+
+
 def read_summary(connection: sqlite3.Connection, deal: str) -> DealSummary:
     """Return the summary in a deal's last row."""
     query = """SELECT position, traits, doubted, due, watchers FROM journal

@@ -24,6 +24,7 @@ from node.core.store.position_migration import add_positions, index_instruction_
 from node.core.store.seal import wal_path
 
 FIRST_VERSION = 7  # the first release's schema version
+READABLE_VERSION = 20  # the oldest that a backup or a downgrade reads without migrating it
 ROOM_BYTES = 16 * 2**20  # the allowance for small changes
 ROOM_TIMES = 3  # data goes to the log and then the file, on partly filled pages
 TELL_SECONDS = 10.0
@@ -433,6 +434,22 @@ def _bytes_of_journal(connection: sqlite3.Connection) -> int:
     return int(connection.execute(query, (_REFERENCE_BYTES,)).fetchall()[0][0])
 
 
+def _restore_objections(connection: sqlite3.Connection) -> None:
+    """Journal entries may have objections, which 0.9.0 cannot read. A downgrade has set any aside."""
+    if not connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'later_journal'").fetchall():
+        return
+    for statement in (
+        "DROP TRIGGER IF EXISTS later_journal_entry",
+        "DROP TRIGGER later_journal_note",
+        # The day of these notes has been destroyed since.
+        "DELETE FROM journal WHERE position IN (SELECT position FROM later_journal WHERE entry IS NULL)",
+        "UPDATE journal SET entry = later.entry FROM later_journal AS later"
+        " WHERE later.deal = journal.deal AND later.position = journal.position",
+        "DROP TABLE later_journal",
+    ):
+        connection.execute(statement)
+
+
 # In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -450,6 +467,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_index_open_work, _bytes_of_positions),
     Migration(_add_journal, _bytes_of_journal),
     Migration(add_answer_parts, estimate_answer_bytes),
+    Migration(_restore_objections),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

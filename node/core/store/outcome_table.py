@@ -170,7 +170,7 @@ def released_naming(
 
 def previous_result(connection: sqlite3.Connection, result: Result) -> Result | None:
     """Return the last result of the same trade at an earlier position."""
-    query = """SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
+    query = """SELECT outcome, position FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
         ORDER BY position DESC LIMIT 1"""
     return next(_results(connection, declare(query, "outcome", text=1), result.trade, result.position), None)
 
@@ -191,7 +191,7 @@ def last_result_naming(
 def change_request_before(connection: sqlite3.Connection, trade: str, source: str) -> Result | None:
     """Return the trade's last result before a client's message, if that result requests a change."""
     query = """SELECT outcome FROM (
-            SELECT outcome, status FROM outcome WHERE trade = ?1 AND kind = 'result'
+            SELECT outcome, status, position, rowid FROM outcome WHERE trade = ?1 AND kind = 'result'
             AND (status <> 'CREQ' OR json_extract(outcome, '$.change') IS NOT NULL)
             AND position < (SELECT MIN(position) FROM said WHERE source = ?2 AND fault IS NULL)
             ORDER BY position DESC, rowid DESC LIMIT 1)
@@ -312,12 +312,14 @@ def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
 
 def results_with_finality(connection: sqlite3.Connection, trade: str) -> Iterator[tuple[str, str]]:
     """Yield JSON and finality of a trade's results, the latest first."""
-    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
-        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC LIMIT ? OFFSET ?"""
+    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position),
+        position, rowid FROM outcome WHERE trade = ? AND kind = 'result'
+        ORDER BY position DESC, rowid DESC LIMIT ? OFFSET ?"""
     statement = declare(query, "decided outcome", text=1)
     # The last one usually suffices, and a block that is confirmed fund by fund has hundreds.
-    yield from fetch_all(connection, statement, trade, 1, 0)
-    yield from fetch_all(connection, statement, trade, -1, 1)
+    for limit, offset in ((1, 0), (-1, 1)):
+        for text, finality, *_ in fetch_all(connection, statement, trade, limit, offset):
+            yield text, finality
 
 
 def is_final(connection: sqlite3.Connection, trade: str) -> bool:
@@ -380,9 +382,10 @@ def trades_final_since(connection: sqlite3.Connection, position: int) -> list[st
 
 def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
     """Return the status of a trade's last result, released or not."""
-    query = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
+    query = """SELECT status, position FROM outcome WHERE trade = ? AND kind = 'result'
+        ORDER BY position DESC LIMIT 1"""
     statement = declare(query, "outcome", text=1)
-    return next((status for (status,) in fetch_all(connection, statement, trade)), None)
+    return next((status for status, _ in fetch_all(connection, statement, trade)), None)
 
 
 def last_row(connection: sqlite3.Connection) -> int:

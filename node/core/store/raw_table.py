@@ -137,6 +137,8 @@ def list_day(connection: sqlite3.Connection, clients: Collection[str], span: tup
     See node.pipeline.replica.destroyed_arrivals.
     """
     connection.execute("CREATE TEMP TABLE day_raw (raw INTEGER PRIMARY KEY, client TEXT, digest TEXT)")
+    # Without it, the search for resent arrivals grows with the square of the day.
+    connection.execute("CREATE INDEX temp.day_raw_digest ON day_raw (client, digest)")
     query = f"INSERT INTO day_raw SELECT id, client, digest FROM raw WHERE state <> 'stored' AND {_IN_SPAN}"  # noqa: S608 - a constant
     connection.execute(declare(query, "raw"), (json.dumps(list(clients)), *span))
 

@@ -18,6 +18,7 @@ memory mapping barely change that.
 """
 
 import asyncio
+import re
 import sqlite3
 import threading
 from collections.abc import Callable
@@ -77,6 +78,7 @@ JobResult = tuple["asyncio.Future[Any]", Any, BaseException | None]
 
 JOBS_PER_COMMIT_MAX = 256
 READERS_SECONDS = 0.1  # how long truncating the log waits for readers, which blocks writes
+_WILDCARD = re.compile(r"[*?\[]")
 
 log = structlog.get_logger(__name__)
 
@@ -375,9 +377,10 @@ def read_setting(connection: sqlite3.Connection, name: str) -> str | None:
 
 def settings_matching(connection: sqlite3.Connection, pattern: str) -> dict[str, str]:
     """Return the values whose names match a GLOB pattern, in the order of the names."""
-    return dict(
-        fetch_all(connection, "SELECT name, value FROM setting WHERE name GLOB ? ORDER BY name", pattern)
-    )
+    # SQLite compiles a statement anew for each run if a GLOB pattern is a bare parameter.
+    query = """SELECT name, value FROM setting
+        WHERE name >= ?1 AND name < ?1 || x'ff' AND name GLOB ?2 || '' ORDER BY name"""
+    return dict(fetch_all(connection, query, _WILDCARD.split(pattern)[0], pattern))
 
 
 def save_setting(connection: sqlite3.Connection, name: str, value: str) -> None:

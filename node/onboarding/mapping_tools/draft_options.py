@@ -22,3 +22,11 @@ class DraftOptions:
 
 class SampleError(YakujoError):
     """No mapping can be created from the sample; the text says what to supply instead."""
+
+
+class AnswerError(SampleError):
+    """An answer cannot be used. is_moot: its question is not asked. text: the whole message for an option."""
+
+    def __init__(self, key: str, answer: str, fault: str, *, is_moot: bool = False, text: str = "") -> None:
+        super().__init__(text or f"--answer {key}{'' if is_moot else f'={answer}'}: {fault}")
+        self.key, self.fault, self.is_moot = key, fault, is_moot

@@ -41,7 +41,7 @@ _COLUMNS = {
     "決済通貨": "Settlement Currency", "決済金額": "Settlement Amount", "為替レート": "Exchange Rate",
     "為替換算": "Rate Operation", _CLIENT: "Client Code",
 }  # fmt: skip
-_VALUES = {"新規": "new", "訂正": "amend", "撤回": "withdrawn", "その他": "other"}
+_VALUES = {"新規": "new", "訂正": "amend", "取消": "cancel", "撤回": "withdrawn", "その他": "other"}
 _CODES = {  # other canonical codes are English words already
     "NMAT": "pending",
     "MISM": "mismatched",

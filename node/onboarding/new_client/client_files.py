@@ -10,6 +10,7 @@ from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml_data
 from node.consortium.setup.settings import load_client_settings
 from node.core.base.private_file import make_private_folder, write_private
+from node.onboarding.new_client.question_file import FirmQuestion
 from node.onboarding.new_client.redraft import Redraft, can_redraft
 from node.pipeline.tables.source import TableSource
 
@@ -22,7 +23,7 @@ class NewClient:
     """A drafted client. settings: its file's tables. mappings: texts by file name. remarks: to be checked.
 
     further_samples: the files after the first, by name. source: how they become tables.
-    questions: those without an answer, for which the draft has a default.
+    questions: the standard ones, for which the draft has a default.
     """
 
     settings: dict[str, Any]
@@ -31,7 +32,7 @@ class NewClient:
     sample: bytes = b""
     further_samples: dict[str, bytes] = field(default_factory=dict[str, bytes])
     source: TableSource | None = None
-    questions: tuple[str, ...] = ()
+    questions: tuple[FirmQuestion, ...] = ()
 
 
 class ClientFiles:
@@ -47,6 +48,8 @@ class ClientFiles:
         self._further = folder / DRAFTS_FOLDER / f"{name}.samples"
         self.request = folder / DRAFTS_FOLDER / f"{name}{REQUEST_SUFFIX}"
         self.guests = folder / DRAFTS_FOLDER / f"{name}.guests.csv"
+        self.questions = folder / DRAFTS_FOLDER / f"{name}.questions.csv"
+        self.details = folder / DRAFTS_FOLDER / f"{name}.details.txt"
         self._mappings = folder / "mappings" / name
 
     @cached_property

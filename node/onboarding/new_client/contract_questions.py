@@ -15,6 +15,7 @@ from adapters.formats.delimited.column_names import (
     is_named,
 )
 from adapters.formats.delimited.table import TableColumn
+from node.onboarding.new_client.proved_columns import suggest_by_sum
 from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.column_doubts import may_name_counterparty
@@ -34,11 +35,13 @@ from node.pipeline.tables.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
     COMMISSION,
+    FIELDS,
     IGNORED,
     ORDER,
     PRICE,
     QUANTITY,
     REFERENCE,
+    REPEATABLE,
     SECURITY_NAME,
     SIDE,
     TRADE_DATE,
@@ -217,6 +220,9 @@ def _list_rival_fields(file: LinkFile, column: TableColumn) -> tuple[str, ...]:
         is_vague = set(expand_words(column.name)) <= set(_ACTION_WORDS.split())
         if "NEW" in codes or (is_vague and not codes.isdisjoint("NAI")):
             return ACTION, IGNORED
+    if meaning == CURRENCY and not any(map(FITS[CURRENCY], column.values)):  # as under "Price Denomination"
+        if any(_all(one, FITS[CURRENCY]) for one in layout.table.columns if not layout.meanings[one.index]):
+            return IGNORED, CURRENCY
     if meaning == SECURITY and not any(map(layout.known.is_security, set(column.values))):
         others = (one for one in layout.table.columns if layout.meanings[one.index] == SECURITY)
         is_rejected = any(one.column == column.index for draft in file.drafts for one in draft.errors)
@@ -245,8 +251,11 @@ def _may_be_row_key(file: LinkFile, column: TableColumn) -> bool:
 def splits_blocks(file: LinkFile, index: int) -> bool:
     """Tell whether a column differs in every row, even between funds whose trades have the same terms."""
     layout, funds = file.layout, defaultdict[tuple[str, ...], set[str]](set)
-    rows, account = layout.table.trade_rows, layout.column(ACCOUNT)
-    if account is None or len({row.cells[index].text for row in rows}) < len(rows):
+    if (account := layout.column(ACCOUNT)) is None:
+        return False
+    # A feed's heartbeats have neither a number nor a fund.
+    rows = [row for row in layout.table.trade_rows if row.cells[index].text or row.cells[account].text]
+    if len({row.cells[index].text for row in rows}) < len(rows):
         return False
     terms = [
         at for at, one in layout.meanings.items() if one in (COUNTERPARTY, SECURITY, SIDE, PRICE, TRADE_DATE)
@@ -284,29 +293,64 @@ def _is_figure(text: str) -> bool:
 
 
 def suggest_fields(file: LinkFile) -> dict[str, str]:
-    """Return the likeliest field of each undecided column, by its heading."""
+    """Return the likeliest field of each undecided column, by its heading. No field is suggested twice."""
     layout, found = file.layout, dict[str, str]()
     undecided = [one for one in layout.table.columns if not layout.meanings[one.index]]
-    guesses = guess_meanings(layout.table.columns, layout.known) if undecided else {}
-    guessed = {one.index: name_field(guesses[one.index]) for one in undecided if guesses.get(one.index)}
+    guesses = guess_meanings(layout.table.columns, layout.known) | suggest_by_sum(file) if undecided else {}
+    read = (one for one in layout.table.columns if not _list_rival_fields(file, one))
+    taken = {
+        name_field(layout.meanings[one.index]) for one in read if layout.meanings[one.index] not in REPEATABLE
+    }
+    # The price's own currency goes first, because it may be pence.
+    if any(
+        _all(one, FITS[CURRENCY]) and "price" in expand_words(file.headings[one.index]) for one in undecided
+    ):
+        taken.discard(CURRENCY)
+    guessed = {
+        one.index: name_field(guesses[one.index])
+        for one in undecided
+        if guesses.get(one.index) and name_field(guesses[one.index]) not in taken
+        if guesses[one.index] != SECURITY
+        or SECURITY not in layout.columns
+        or _all(one, layout.known.is_security)
+    }
     missing = set(list_missing_fields(file)).difference(guessed.values())
-    for column in undecided:
+    for column in sorted(undecided, key=lambda one: one.index not in guessed):
         fitting = (name_field(one) for one, fits in _NEEDED.items() if _all(column, fits))
-        field = guessed.get(column.index) or next((one for one in fitting if one in missing), "")
-        found[file.headings[column.index]] = field or _suggest_optional(column)
+        likely = (
+            guessed.get(column.index),
+            *(one for one in fitting if one in missing),
+            *_iter_optional(file, column),
+        )
+        found[file.headings[column.index]] = field = next(
+            (one for one in likely if one and one not in taken), IGNORED
+        )
+        taken |= set() if FIELDS.get(field) in REPEATABLE else {field}
         missing.discard(field)
     return found
 
 
-def _suggest_optional(column: TableColumn) -> str:
-    if _is_counter(column):
-        return IGNORED
-    has_figures = any(map(looks_numeric, column.values)) or is_numeric(find_meaning(column.name))
-    if has_figures and _all(column, _is_figure) and not is_identifier_name(column.name):
-        return "commission" if re.search("(?i)comm|手数料", column.name) else "other_fee"
-    return (
-        "settlement_date" if _all(column, is_date) else CURRENCY if _all(column, FITS[CURRENCY]) else IGNORED
+def _iter_optional(file: LinkFile, column: TableColumn) -> Iterator[str]:
+    """Yield the further fields that a column's values allow, the likeliest first."""
+    known, is_of_file = file.layout.known, file.headings[column.index].startswith("/")
+    if _all(column, FITS[CURRENCY]):
+        yield CURRENCY
+    is_listed = any(row.cells[column.index].repeated for row in file.layout.table.trade_rows)
+    if _is_counter(column) or is_of_file or is_listed:
+        return
+    if any(map(known.party, set(column.values) - {""})):
+        yield COUNTERPARTY
+    is_number = is_identifier_name(column.name) or (
+        column.name.upper().endswith("ID") and _all(column, str.isalnum)
     )
+    if is_number and len(set(column.values)) == len(column.values) > 1:
+        yield REFERENCE
+    has_figures = any(map(looks_numeric, column.values)) or is_numeric(find_meaning(column.name))
+    if has_figures and _all(column, _is_figure) and not is_number:
+        yield from ["commission"] * bool(re.search("(?i)comm|手数料", column.name))
+        yield "other_fee"
+    if _all(column, lambda text: is_date(text) and ":" not in text):
+        yield "settlement_date"
 
 
 def _all(column: TableColumn, test: Callable[[str], object]) -> bool:

@@ -13,7 +13,7 @@ from typing import Final
 from adapters.document_tree import Element
 from adapters.formats.delimited.cell_values import looks_numeric
 from adapters.formats.delimited.column_names import expand_words, find_meaning
-from node.onboarding.mapping_tools.draft_options import SampleError
+from node.onboarding.mapping_tools.draft_options import AnswerError, SampleError
 from node.pipeline.tables.column_guess import SECURITY, is_isin
 from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS, find_code_name
 from node.pipeline.tables.documents.labels import names_change
@@ -31,7 +31,7 @@ from node.pipeline.tables.source import TableSource
 
 RECORDS, FUNDS = "records", "funds"
 """The answers by which the operator names the path of the trades, and that of a trade's funds."""
-_NO_FUNDS: Final = "none"
+NO_FUNDS: Final = "none"
 _CORE: Final = frozenset((PRICE, QUANTITY, SECURITY))
 _WORDS: Final = {
     PRICE: {"price"},
@@ -112,7 +112,7 @@ def find_shape(roots: Sequence[Element], source: TableSource, given: Mapping[str
         source = replace(source, layout={**source.layout, "messages": "/".join(record.path)})
     named = given.get(FUNDS)
     funds = (
-        None if named == _NO_FUNDS else _follow_path(record, named, FUNDS) if named else _find_funds(record)
+        None if named == NO_FUNDS else _follow_path(record, named, FUNDS) if named else _find_funds(record)
     )
     depth, envelope = len(record.path), list(_iter_envelope(record))
     way = set(_iter_ancestors(funds)) | {funds} if funds else {record}
@@ -145,7 +145,7 @@ def _add_element(part: _Part, element: Element, parts: Counter[tuple[str, ...]])
 def _follow_path(start: _Part, path: str, answer: str) -> _Part:
     known = {"/".join(one.path[len(start.path) :]): one for one in start.iter_parts() if one.children}
     if path.strip("/") not in known:
-        raise SampleError(f"--answer {answer}={path}: give one of {', '.join(filter(None, known)) or '/'}")
+        raise AnswerError(answer, path, f"give one of {', '.join(filter(None, known)) or '/'}")
     return known[path.strip("/")]
 
 

@@ -142,11 +142,9 @@ def draft_file_client(
     every, known = [raw, *further.values()], [] if fields else [*find_fitting_mappings(raw).values()]
     if not known or (form := known[0].mapping.format) in LAYOUTS:
         source = detect_source(every, fields.read_bytes() if fields else None, options.answers)
-        is_declared = options.columns or options.answers or options.is_blotter
+        is_declared = options.answers or options.is_blotter
         shipped = None if is_declared else _find_shipped(known, source.format, every)
         client = _draft_layout(source, shipped, raw, firm.role)
-    elif options.columns:
-        raise SampleError("--column needs a table as the sample: leave it out")
     elif form in _EXAMPLES:
         client = _draft_swift(form, every, firm.role, options.answers)
     else:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from adapters.catalog import LAYOUTS
 from adapters.formats.delimited.column_names import find_meaning
+from adapters.formats.delimited.table import RowKind
 from canonical.message import Role
 from canonical.problems import Rule
 from node.consortium.setup.package_data import shared_folder
@@ -19,6 +20,7 @@ from node.onboarding.mapping_tools.selection import (
 )
 from node.onboarding.mapping_tools.trial import MappingTrialField, try_mappings
 from node.onboarding.new_client.answer_mappings import name_answer_mappings
+from node.onboarding.new_client.contract_questions import list_missing_fields
 from node.onboarding.new_client.contract_text import format_question
 from node.onboarding.new_client.sample_source import detect_source
 from node.onboarding.new_client.stated_draft import list_undecided, render_stated_mapping, survey_stated
@@ -71,6 +73,7 @@ def draft_new_mapping(
     if known and fields is None and next(iter(known.values())).mapping.format not in LAYOUTS:
         return _extending(raw, known)
     survey = survey_stated(raw, detect_source([raw], fields), role, columns)
+    _check_has_trades(survey)
     text, undecided = render_stated_mapping(survey, name), list_undecided(survey)
     form, file = survey.source.format, survey.file
     first = int(survey.source.is_document)  # a record's name is a column, but no field
@@ -93,6 +96,17 @@ def message_name(path: Path) -> str:
     """Derive a message name from a sample's file name: "orders" for orders-20261120.csv."""
     name = re.sub(r"[^a-z0-9]+", "-", path.stem.lower())
     return re.sub(r"(-?\d+)+$", "", name).strip("-") or "trades"
+
+
+def _check_has_trades(survey: TableSurvey) -> None:
+    """Refuse a document that is only an envelope, as of a day without trades: its root would pass for one."""
+    source, missing = survey.source, set(list_missing_fields(survey.file))
+    is_single = sum(kind is RowKind.TRADE for kind, _ in survey.file.layout.table.body) <= 1
+    if source.is_document and is_single and missing >= {"security", "quantity", "price"}:
+        raise SampleError(
+            "no security, quantity or price was found in the sample: give a file with some trades, "
+            "or name those fields with --column"
+        )
 
 
 def _iter_guesses(survey: TableSurvey) -> Iterator[UncertainGuess]:

@@ -11,7 +11,7 @@ from node.onboarding.mapping_tools.client_file import BYTES_MAX
 from node.onboarding.new_client.drafts import is_fix_log
 
 FILES_MAX: Final = 5_000
-_LEFT_BY_PROGRAMS: Final = (".", "~$", "Thumbs.db", "desktop.ini")
+LEFT_BY_PROGRAMS: Final = (".", "~$", "Thumbs.db", "desktop.ini", "__MACOSX")
 
 
 @contextmanager
@@ -37,7 +37,7 @@ def _list_files(path: Path) -> list[Path]:
     if not path.is_dir():
         return [path]
     found = sorted(
-        one for one in path.iterdir() if one.is_file() and not one.name.startswith(_LEFT_BY_PROGRAMS)
+        one for one in path.iterdir() if one.is_file() and not one.name.startswith(LEFT_BY_PROGRAMS)
     )
     if not found:
         raise SetupError(f"the folder {path} has no files: give one with the client's samples")

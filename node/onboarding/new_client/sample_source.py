@@ -7,14 +7,14 @@ from typing import Final
 from pydantic import ValidationError
 
 from adapters.catalog import LAYOUTS
-from adapters.document_tree import DocumentError
+from adapters.document_tree import DocumentError, Element
 from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.table import Table
 from adapters.layout import SampleColumn
 from adapters.mapping.table_rule import TableRule
-from node.onboarding.mapping_tools.draft_options import SampleError
+from node.onboarding.mapping_tools.draft_options import AnswerError, SampleError
 from node.onboarding.mapping_tools.field_list import parse_field_list
-from node.onboarding.new_client.document_shape import FUNDS, RECORDS, find_shape
+from node.onboarding.new_client.document_shape import FUNDS, NO_FUNDS, RECORDS, find_shape
 from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.column_guess import ACTION
 from node.pipeline.tables.documents.flatten import flatten_documents
@@ -40,8 +40,18 @@ def detect_source(
     given = {name: path for name, path in answers if name in (RECORDS, FUNDS)}
     if not source.is_document:
         if given:
-            raise SampleError(f"--answer {min(given)} needs a JSON, XML or fixed-width sample: leave it out")
+            fault = "needs a JSON, XML or fixed-width sample: leave it out"
+            raise AnswerError(min(given), "", fault, is_moot=True, text=f"--answer {min(given)} {fault}")
         return source
+    return _shape_source(samples, source, given)
+
+
+def flatten_funds(samples: Sequence[bytes], source: TableSource) -> TableSource:
+    """Return a document's source with the same records, and no list of funds."""
+    return _shape_source(samples, source, {RECORDS: "/".join(source.record_path), FUNDS: NO_FUNDS})
+
+
+def _shape_source(samples: Sequence[bytes], source: TableSource, given: Mapping[str, str]) -> TableSource:
     try:
         roots = [root for raw in samples for root in source.read_elements(raw)]
         source = find_shape(roots, source, given)
@@ -56,6 +66,23 @@ def detect_source(
         raise SampleError(f"{'a' if samples[1:] else 'the'} sample{line}: {error}") from error
     lists = {path: code for path, code in source.rule.lists.items() if code}
     return replace(source, rule=source.rule.model_copy(update={"paths": paths, "lists": lists}))
+
+
+def list_layout_names(samples: Sequence[bytes], fields: bytes | None) -> set[str]:
+    """List the samples' headings or paths, which no answer changes; none if the samples are unreadable."""
+    try:
+        if not (source := _detect_format(samples[0], fields)).is_document:
+            return set(source.headings)
+        return {one for raw in samples for root in source.read_elements(raw) for one in _iter_paths(root, "")}
+    except (SampleError, DocumentError):  # `detect_source` names the cause
+        return set()
+
+
+def _iter_paths(element: Element, path: str) -> Iterator[str]:
+    if not element.children:
+        yield path
+    for child in element.children:
+        yield from _iter_paths(child, f"{path}/{child.name}")
 
 
 def _detect_format(raw: bytes, fields: bytes | None) -> TableSource:

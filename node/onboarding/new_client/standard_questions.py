@@ -4,7 +4,7 @@ Each question has a default that assumes nothing, so a draft is usable without a
 """
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Final, get_args
 from zoneinfo import available_timezones
@@ -12,13 +12,17 @@ from zoneinfo import available_timezones
 import tomli_w
 
 from adapters.catalog import FORMATS
-from node.consortium.setup.cards import SetupError
 from node.consortium.setup.profiles import list_places_needing
 from node.consortium.setup.reading_settings import NoticeType
+from node.onboarding.mapping_tools.draft_options import AnswerError
 from node.onboarding.new_client.client_files import NewClient
+from node.onboarding.new_client.question_file import FirmQuestion
+from node.pipeline.tables.answered_file import COLUMN_PREFIX
 
 VOUCHED: Final = "# The firm vouches for this place of trade.\n"
 _NONE: Final = "none"
+_FOLLOW: Final = "follow"
+_VERSION: Final = "sese.023.002.11"
 _ISO_CUSTODIAN: Final = {
     "format": "iso20022",
     "mappings": "iso20022",
@@ -42,40 +46,43 @@ _VENUE: Final = {
 
 
 class StandardQuestions:
-    """The answers of one command. open: the questions that were asked without one. Raises SetupError."""
+    """The answers for one draft, and the questions that it has asked. Raises AnswerError."""
 
     def __init__(self, answers: Iterable[tuple[str, str]]) -> None:
-        self._answers, self._asked, self.open = dict[str, str](), list[str](), list[str]()
+        self._answers, self._asked, self._shown = dict[str, str](), list[str](), list[FirmQuestion]()
         for name, answer in answers:
             if self._answers.setdefault(name, answer) != answer:
-                raise SetupError(f"--answer {name} has two values: keep one")
+                raise AnswerError(name, answer, "keep one", text=f"--answer {name} has two values: keep one")
 
-    def ask(self, name: str, form: str, text: str, *, is_shown: bool = True) -> str:
-        """Return an answer, or "". form: its choices, separated by |, or a placeholder."""
-        self._asked.append(name)
-        if not (answer := self._answers.get(name, "")):
-            self.open += [f"{text} --answer {name}={form}"] if is_shown else []
-        elif "|" in form and answer not in form.split("|"):
-            raise SetupError(f"--answer {name}={answer}: answer {form.replace('|', ' or ')}")
+    def ask(self, question: FirmQuestion, *, is_shown: bool = True, is_free: bool = False) -> str:
+        """Return an answer, or "". is_free: the choices are examples, and the caller checks the answer."""
+        self._asked.append(question.key)
+        answer = self._answers.get(question.key, "")
+        if answer and not is_free and answer not in question.choices:
+            raise AnswerError(question.key, answer, f"answer {' or '.join(question.choices)}")
+        if is_shown or answer:
+            self._shown.append(replace(question, is_required=False, check=lambda _: ""))
         return answer
 
-    def ask_several(
-        self, name: str, choices: Sequence[str], text: str, *, is_shown: bool
-    ) -> list[str] | None:
+    def ask_several(self, question: FirmQuestion, *, is_shown: bool) -> list[str] | None:
         """Return the chosen ones; None without an answer."""
-        if not choices or not (answer := self.ask(name, ",".join(choices), text, is_shown=is_shown)):
+        choices = question.choices
+        listed = replace(question, text=f"{question.text} Name several with commas.")
+        listed = replace(listed, choices={**choices, _NONE: ""})
+        if not choices or not (answer := self.ask(listed, is_shown=is_shown, is_free=True)):
             return None
-        chosen = [] if answer == _NONE else answer.split(",")
+        chosen = [] if answer == _NONE else [one.strip() for one in answer.split(",")]
         if not set(chosen) <= set(choices):
-            raise SetupError(f"--answer {name}={answer}: answer {_NONE}, or some of {','.join(choices)}")
+            raise AnswerError(question.key, answer, f"answer {_NONE}, or some of {','.join(choices)}")
         return chosen
 
     def finish(self, draft: NewClient) -> NewClient:
-        """Add the open questions to a draft, and reject an answer to any other question."""
+        """Add the questions to a draft, and reject an answer to any other question."""
         if unknown := sorted(self._answers.keys() - self._asked):
-            asked = ", ".join(self._asked)
-            raise SetupError(f"--answer {unknown[0]}: leave it out. This client's questions are: {asked}")
-        return replace(draft, questions=tuple(self.open))
+            fault = f"leave it out. This client's questions are: {', '.join(self._asked)}"
+            text = "--column needs a table as the sample: leave it out" * unknown[0].startswith(COLUMN_PREFIX)
+            raise AnswerError(unknown[0], "", fault, is_moot=True, text=text)
+        return replace(draft, questions=tuple(self._shown))
 
 
 def ask_about_sender(
@@ -92,9 +99,11 @@ def ask_about_sender(
     # A firm that gets a copy must also learn that it is cancelled.
     kinds = [one for one in copies if one != "cancellation"]
     present = settings.get("copies", {})
-    drafted = ", ".join(one for one in kinds if one in present) or _NONE
+    drafted = ",".join(one for one in kinds if one in present) or _NONE
     text = f"Which copies does the firm read? The draft has {drafted}."
-    chosen = questions.ask_several("copies", kinds, text, is_shown=True)
+    evidence = f"The firm sends {', '.join(sorted(filter(None, sent))) or 'nothing'} in the sample."
+    question = FirmQuestion("copies", text, evidence, drafted, {one: copies[one] for one in kinds})
+    chosen = questions.ask_several(question, is_shown=True)
     if chosen is not None:
         wanted = {*chosen, "cancellation"} if chosen else set()
         settings.update(copies={kind: name for kind, name in copies.items() if kind in wanted})
@@ -102,17 +111,18 @@ def ask_about_sender(
 
     notices = [one for one in get_args(NoticeType) if one in settings["reads"]]
     text = "Which of its messages only inform? The draft matches all."
-    if informs := questions.ask_several(
-        "informs", notices, text, is_shown=any(one in sent for one in notices)
-    ):
+    question = FirmQuestion("informs", text, evidence, _NONE, dict.fromkeys(notices, ""))
+    if informs := questions.ask_several(question, is_shown=any(one in sent for one in notices)):
         reading["informs"] = informs
 
     if settings["mappings"] in _RECEIVER:
         reading["all_parties"] = True
         text = "Is a local broker's commission (LOCO) without another its commission? The draft reads a fee."
-        name = "lone_local_commission"
-        if answer := questions.ask(name, "commission|fee", text, is_shown=has_lone_commission):
-            reading[name] = answer
+        evidence = "A trade in the sample has a local broker's commission, and no other."
+        choices = {"commission": "It is the commission", "fee": "It is a fee"}
+        question = FirmQuestion("lone_local_commission", text, evidence, "commission", choices)
+        if answer := questions.ask(question, is_shown=has_lone_commission):
+            reading[question.key] = answer
     settings.update({"reading": reading} if reading else {})
 
     if "reset_on" in settings["link"]:
@@ -120,7 +130,9 @@ def ask_about_sender(
             "When does its FIX engine reset its sequence numbers: never, at each logon, or daily at a time"
             " such as 06:00,Asia/Tokyo? The draft follows each reset of the engine."
         )
-        if answer := questions.ask("resets", "WHEN", text, is_shown=not shows_resets):
+        choices = {_FOLLOW: "Follow each reset of the engine", "never": "", "logon": "At each logon"}
+        question = FirmQuestion("resets", text, "The log shows no reset.", _FOLLOW, choices)
+        if (answer := questions.ask(question, is_shown=not shows_resets, is_free=True)) not in ("", _FOLLOW):
             settings["link"] |= _parse_resets(answer)
     return questions.finish(draft)
 
@@ -132,7 +144,7 @@ def _parse_resets(answer: str) -> dict[str, Any]:
     daily = re.fullmatch(r"((?:[01][0-9]|2[0-3]):[0-5][0-9])(:[0-5][0-9])?, ?(.+)", answer)
     if daily is None or daily[3] not in available_timezones():
         remedy = "answer never, logon, or a time with its zone, such as 00:00,UTC or 06:00,Asia/Tokyo"
-        raise SetupError(f"--answer resets={answer}: {remedy}")
+        raise AnswerError("resets", answer, remedy)
     at = daily[1] + (daily[2] or ":00")
     return {"start_time": at, "end_time": at, "time_zone": daily[3]}
 
@@ -143,22 +155,27 @@ def ask_about_custodian(
     """Complete a custodian's draft. places: the depositories in the firm's SSIs. bic: the firm's."""
     questions, settings = StandardQuestions(answers), draft.settings
     text = "Which format does the custodian read? The draft has swift_mt."
-    kind = questions.ask("format", "swift_mt|iso20022", text)
+    choices = {"swift_mt": "MT541 and MT543", "iso20022": "sese.023"}
+    kind = questions.ask(FirmQuestion("format", text, "A custodian has no sample.", "swift_mt", choices))
     if kind == _ISO_CUSTODIAN["format"]:
         settings.update(_ISO_CUSTODIAN)
         settings["link"].update(pattern="*.xml", extension="xml")
-        text = "Which version of the instruction does it read? The draft has sese.023.002.11."
-        if version := questions.ask("version", "VERSION", text):
+        text = f"Which version of the instruction does it read? The draft has {_VERSION}."
+        question = FirmQuestion("version", text, "The custodian reads ISO 20022.", _VERSION)
+        if version := questions.ask(question, is_free=True):
             try:
                 FORMATS[kind](kind=kind).with_versions([version])
             except ValueError as error:
-                raise SetupError(f"--answer version={version}: {error}") from error
+                raise AnswerError("version", version, str(error)) from error
             settings["format"] = {"kind": kind, "versions": [version]}
 
     text = "Does the firm itself receive the instructions where it is its own agent? The draft holds them."
-    if receiver := "" if "bic" in settings or not bic else questions.ask("receiver", bic, text):
+    choices = {_NONE: "No: hold them", bic or "": "Yes"}
+    question = FirmQuestion("receiver", text, f"The firm's BIC is {bic}.", _NONE, choices)
+    answer = "" if "bic" in settings or not bic else questions.ask(question, is_free=True)
+    if receiver := "" if answer == _NONE else answer:
         if receiver.removesuffix("XXX") != (bic or "").removesuffix("XXX"):
-            raise SetupError(f"--answer receiver={receiver}: give {bic}, or one bank as --custodian")
+            raise AnswerError("receiver", receiver, f"give {bic}, or one bank as --custodian")
         settings.update(instructions=[*settings["instructions"], _RELEASE[settings["mappings"]]])
 
     needing = sorted(one for one in list_places_needing("venue") if one in places)
@@ -166,9 +183,12 @@ def ask_about_custodian(
         f"{', '.join(needing)} needs a place of trade. Does the firm vouch for one where neither side states"
         " any? The draft holds such an instruction."
     )
-    venue = questions.ask("place_of_trade", "MIC", text, is_shown=bool(needing))
+    choices = {_NONE: "No: hold them. Otherwise give a market's code, such as XLON or XOFF"}
+    question = FirmQuestion("place_of_trade", text, f"The SSIs name {', '.join(needing)}.", _NONE, choices)
+    answer = questions.ask(question, is_shown=bool(needing), is_free=True)
+    venue = "" if answer == _NONE else answer
     if venue and not re.fullmatch(r"[A-Z0-9]{4}", venue):
-        raise SetupError(f"--answer place_of_trade={venue}: give a market's code, such as XLON, or XOFF")
+        raise AnswerError("place_of_trade", venue, "give a market's code, such as XLON, or XOFF")
     mappings = dict(_draft_mappings(settings, receiver, venue)) if receiver or venue else {}
     return questions.finish(replace(draft, mappings=mappings))
 

@@ -12,18 +12,20 @@ from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
+from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.date_patterns import is_date_pattern
-from adapters.formats.delimited.recogniser import locate_choices
+from adapters.formats.delimited.recogniser import ColumnChoiceError, locate_choices
 from adapters.formats.delimited.table import RowKind, Table
 from adapters.layout import SampleColumn
 from adapters.mapping.table_rule import TableRule
 from adapters.messages import TEXTS
 from canonical.message import Role
-from node.onboarding.mapping_tools.draft_options import DraftOptions, SampleError
+from node.onboarding.mapping_tools.draft_options import AnswerError, DraftOptions
 from node.onboarding.new_client.contract_questions import (
     ACTION_QUESTION,
     COLUMN_OF,
     NO_COLUMN,
+    PARTY_QUESTION,
     list_contract_questions,
     list_missing_fields,
     list_optional_questions,
@@ -32,7 +34,10 @@ from node.onboarding.new_client.contract_questions import (
     suggest_fields,
 )
 from node.onboarding.new_client.document_shape import FUNDS, RECORDS
-from node.onboarding.new_client.sample_source import read_samples
+from node.onboarding.new_client.likely_answers import propose_answer, quote_evidence
+from node.onboarding.new_client.proved_columns import prove_answers
+from node.onboarding.new_client.question_file import UNANSWERED
+from node.onboarding.new_client.sample_source import flatten_funds, read_samples
 from node.pipeline.tables import declarations
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
@@ -40,11 +45,15 @@ from node.pipeline.tables.layout import BLOCK_ACCOUNT, list_headings
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import (
+    ACCOUNT,
+    BLOCK_QUANTITY,
+    CHARGES,
+    COMMISSION,
     FIELDS,
     IGNORED,
+    NET,
     QUANTITY_OF,
     REFERENCE,
-    REPEATABLE,
     VERSION,
     name_field,
 )
@@ -57,8 +66,6 @@ from node.pipeline.tables.units import AS_WRITTEN, MINOR, PERCENT, UnitFinder
 from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
 from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
-UNANSWERED: Final = "?"
-"""The placeholder in a command line that is to be completed."""
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
 _ROUNDS_MAX: Final = 8
 _CODE_CHARACTERS_MAX: Final = 40  # a longer text is no code, and is not kept in the mapping
@@ -77,8 +84,8 @@ _SYNONYMS: Final = {
 class TableSurvey(NamedTuple):
     """A sample as it is read. given: the operator's answers, by name; a column's name is "column:HEADING".
 
-    questions: the open ones. dependent: further ones, which some answers to those would raise.
-    optional: those that need no answer. A column's question proposes the field that was assumed.
+    questions: the open ones. dependent: further ones, which the proposed answers to those would raise.
+    optional: those that need no answer, or only after another answer than the proposed one.
     file: the rows of all samples together, which decide the columns. files: each sample by itself.
     without_funds: the LEIs of a broker's asset managers whose funds this provider does not have yet.
     """
@@ -117,38 +124,72 @@ class TableSample:
     ) -> None:
         self._is_blotter, self._known, self._today = is_blotter, known, today
         self._source = source or TableSource()
+        self._raws = samples
+        self.is_document = self._source.is_document
         self._samples = read_samples(samples, known, self._source)
         self._table = _join_rows([table for table, _ in self._samples])
         self._defaults = self._source.rule.answers | ({COUNTERPARTY: counterparty} if counterparty else {})
 
+    def drop_false_funds(self) -> None:
+        """Read each record as one row, if its own account is a registered fund, and its list names none."""
+        funds, paths = f"{self._source.rule.funds}/", self._table.paths
+        columns = [(paths[one.index], one) for one in self._table.columns] if funds != "/" else []
+        inner = [one for path, one in columns if f"{path}/".startswith(funds)]
+        outer = [one for _, one in columns if one not in inner]
+        may_name_funds = any(
+            find_meaning(one.name) == ACCOUNT or any(map(self._known.fund, set(one.values))) for one in inner
+        )
+        has_fund = any(all(map(self._known.fund, set(one.values))) for one in outer)
+        if has_fund and not may_name_funds and any(find_meaning(one.name) == BLOCK_QUANTITY for one in outer):
+            self._source = flatten_funds([*self._raws.values()], self._source)
+            self._samples = read_samples(self._raws, self._known, self._source)
+            self._table = _join_rows([table for table, _ in self._samples])
+
     def name_answers(self, options: DraftOptions) -> dict[str, str]:
-        """Return --column and --answer as answers by name. Raises SampleError, ColumnChoiceError."""
+        """Return --column and --answer as answers by name. Raises AnswerError, ColumnChoiceError."""
         found = dict[str, str]()
         for field, heading in (one for one in options.columns if one[0] != UNANSWERED):
-            [(name, assigned)] = self._assign(field, heading).items()
-            if found.setdefault(name, assigned) != assigned:
-                raise SampleError(f"{heading} is assigned twice: keep one")
-            found |= self._list_implied_answers(field, name.removeprefix(COLUMN_PREFIX))
-        for name, answer in (one for one in options.answers if one[1] != UNANSWERED):
-            topic, _, subject = name.partition(":")
-            is_general = f"ask_{topic}" in TEXTS["en"] and (topic not in OF_ONE_FILE or answer == AS_PROPOSED)
-            if name in CONTRACT_CHOICES:
-                if answer not in CONTRACT_CHOICES[name]:
-                    raise SampleError(f"--answer {name}={answer}: give {' or '.join(CONTRACT_CHOICES[name])}")
-            elif topic == declarations.DATE_PATTERN and not (
-                is_date_pattern(answer) or answer == declarations.ERROR.value
-            ):
-                raise SampleError(f"--answer {name}={answer}: use DD, MM or MMM, and YY or YYYY, each once")
-            elif (not is_general and name not in (RECORDS, FUNDS)) or name.startswith(COLUMN_PREFIX):
-                raise SampleError(
-                    f"--answer {name}: no such question holds for all files: copy a printed name"
-                )
-            found |= (
-                self._assign(subject, answer)
-                if topic == COLUMN_OF and answer != NO_COLUMN
-                else {name: answer}
-            )
+            found |= self._name_column(field, heading, found)
+        # The choice of a field's column overrules that column's own answer.
+        for name, answer in sorted(options.answers, key=lambda one: not one[0].startswith(COLUMN_PREFIX)):
+            try:
+                found |= {} if answer == UNANSWERED else self._name_answer(name, answer, found)
+            except ColumnChoiceError as error:
+                is_moot = name.startswith(COLUMN_PREFIX) and not self.find_heading(name)
+                raise AnswerError(name, answer, str(error), is_moot=is_moot, text=str(error)) from error
         return found
+
+    def find_heading(self, name: str) -> str:
+        """Return the exact name of an answer about a column; empty if the sample has no such column."""
+        try:
+            return min(self._assign(IGNORED, name.removeprefix(COLUMN_PREFIX)))
+        except ColumnChoiceError:
+            return ""
+
+    def _name_column(self, field: str, heading: str, found: Mapping[str, str]) -> dict[str, str]:
+        [(name, assigned)] = self._assign(field, heading).items()
+        if found.get(name, assigned) != assigned:
+            raise ColumnChoiceError(f"{heading} is assigned twice: keep one")
+        return {name: assigned} | self._list_implied_answers(field, name.removeprefix(COLUMN_PREFIX))
+
+    def _name_answer(self, name: str, answer: str, found: Mapping[str, str]) -> dict[str, str]:
+        topic, _, subject = name.partition(":")
+        if name.startswith(COLUMN_PREFIX):
+            return self._name_column(answer, subject, found)
+        if topic == COLUMN_OF and answer != NO_COLUMN:
+            return self._assign(subject, answer)
+        is_general = f"ask_{topic}" in TEXTS["en"] and (topic not in OF_ONE_FILE or answer == AS_PROPOSED)
+        if name in CONTRACT_CHOICES:
+            if answer not in CONTRACT_CHOICES[name]:
+                raise AnswerError(name, answer, f"give {' or '.join(CONTRACT_CHOICES[name])}")
+        elif topic == declarations.DATE_PATTERN and not (
+            is_date_pattern(answer) or answer == declarations.ERROR.value
+        ):
+            raise AnswerError(name, answer, "use DD, MM or MMM, and YY or YYYY, each once")
+        elif not is_general and name not in (RECORDS, FUNDS):
+            fault = "no such question holds for all files: copy a key from the file of questions"
+            raise AnswerError(name, answer, fault, is_moot=True)
+        return {name: answer}
 
     def survey(self, given: Mapping[str, str]) -> TableSurvey:
         """Read the sample with some answers. Raises SampleError for one that is invalid."""
@@ -157,16 +198,19 @@ class TableSample:
         for question in (one for asked in unanswered for one in asked.values()):
             if (answer := given.get(question.name)) and question.options and not question.accepts(answer):
                 choices = ", ".join(one.value for one in question.options)
-                raise SampleError(f"--answer {question.name}={answer}: give one of {choices}")
+                raise AnswerError(question.name, answer, f"give one of {choices}")
         questions, further = _list_questions(reading, given), dict[str, Question]()
         for reads_all in (True, False) if questions else ():
             further |= self._explore(reading, given, reads_all=reads_all)
-        further |= self._list_rival_units(reading.file, questions | further)
+        rivals = self._list_rival_units(reading.file, questions | further)
         if ACTION_QUESTION in questions:  # the codes matter only if their column is chosen
             questions = {name: one for name, one in questions.items() if one.topic != "action_code"}
         dependent = {name: one for name, one in further.items() if name not in questions}
-        optional = list_optional_questions(reading.file, given)
-        optional = {name: one for name, one in optional.items() if name not in questions}
+        optional = {
+            name: _complete_question(reading, one)
+            for name, one in (rivals | list_optional_questions(reading.file, given)).items()
+            if name not in questions | dependent
+        }
         managers = (firm.lei for firm in self._known.partners if firm.role is Role.INVESTOR)
         without_funds = frozenset(lei for lei in managers if not self._known.list_funds(lei))
         return TableSurvey(*reading, given, questions, dependent, optional, self._source, without_funds)
@@ -174,7 +218,7 @@ class TableSample:
     def _explore(
         self, reading: _Reading, given: Mapping[str, str], *, reads_all: bool
     ) -> dict[str, Question]:
-        """Collect the questions that assumed answers raise. reads_all: also the optional columns."""
+        """Collect the questions that assumed answers raise. reads_all: also the supposed charges."""
         assumed, found = dict(given), dict[str, Question]()
         for _ in range(_ROUNDS_MAX):
             if not (
@@ -184,7 +228,7 @@ class TableSample:
             ):
                 break
             found |= new
-            assumed |= _assume(reading.file, new, reads_all=reads_all)
+            assumed |= _assume(new, reads_all=reads_all)
             reading = self._read({name: one for name, one in assumed.items() if name not in CONTRACT_CHOICES})
         return found
 
@@ -195,6 +239,10 @@ class TableSample:
             is_open = not layout.meanings[column.index]
             for meaning in list_possible_figures(file, column):
                 choice = asked.get(f"{COLUMN_OF}:{name_field(meaning)}")
+                # A net amount would prove the unit of a charge, and no charge stands around the records.
+                is_needless = NET in layout.columns or file.headings[column.index].startswith("/")
+                if meaning == COMMISSION and is_needless:
+                    continue
                 if is_open or (choice and choice.accepts(file.headings[column.index])):
                     form, meanings = Questionnaire({}), layout.meanings | {column.index: meaning}
                     UnitFinder(layout.table, meanings, self._known, layout.notes, ()).ask(form, column.index)
@@ -228,6 +276,10 @@ class TableSample:
         if VERSION not in stated.columns.values() and (proved := prove_version_column(file)):
             stated = add_answers(stated, proved)
             file = self._open(stated, self._table, self._samples[0][1])
+        for _ in range(_ROUNDS_MAX):
+            if (proved_rule := add_answers(stated, prove_answers(file, stated.columns))) == stated:
+                break
+            file = self._open(stated := proved_rule, self._table, self._samples[0][1])
         columns = dict(_list_columns(file)) | stated.columns
         chosen = {name: given[name] for name in CONTRACT_CHOICES if name in given}
         contract = {
@@ -242,7 +294,9 @@ class TableSample:
         try:
             rule = TableRule.model_validate({**contract, "columns": columns, "answers": stated.answers})
         except ValidationError as error:
-            raise SampleError(error.errors()[0]["msg"].removeprefix("Value error, ")) from error
+            fault = error.errors()[0]["msg"].removeprefix("Value error, ")
+            name = next((one for one in ("files", "key") if one in chosen and one in fault), "")
+            raise AnswerError(name, chosen.get(name, ""), fault, text=fault) from error
         file = self._open(
             rule.model_copy(update={"columns": stated.columns}), self._table, self._samples[0][1]
         )
@@ -328,7 +382,25 @@ def _list_questions(reading: _Reading, given: Mapping[str, str]) -> dict[str, Qu
         if one.scope is Scope.COLUMN
     }
     others = {name: one for name, one in asked.items() if name not in columns}
-    return columns | {one.name: one for one in list_contract_questions(file, given)} | others
+    questions = columns | {one.name: one for one in list_contract_questions(file, given)} | others
+    # The values of a column that may have a field matter only once that is certain.
+    headings = [
+        one.subject for one in questions.values() if one.scope is Scope.COLUMN and one.proposed != IGNORED
+    ]
+    doubted = tuple(f"{topic}:{one}: " for one in headings for topic in ("value", "unread"))
+    # While a needed column is open, every row looks like no trade, and its constants like statuses.
+    needed = {*list_missing_fields(file)}.intersection(one.proposed for one in columns.values())
+    doubted += ("status:",) if needed else ()
+    questions = {name: one for name, one in questions.items() if not name.startswith(doubted)}
+    if any(one.proposed == COUNTERPARTY for one in columns.values()):  # that column's question settles it
+        questions.pop(PARTY_QUESTION, None)
+    return {name: _complete_question(reading, one) for name, one in questions.items()}
+
+
+def _complete_question(reading: _Reading, question: Question) -> Question:
+    """Give a question its likeliest answer, and the row that raises it if it has no other example."""
+    example = question.example or quote_evidence(reading.files, question)
+    return replace(question, proposed=propose_answer(reading.file, question), example=example)
 
 
 def _list_moot(file: LinkFile) -> set[str]:
@@ -346,15 +418,13 @@ def _list_moot(file: LinkFile) -> set[str]:
     return moot - needed
 
 
-def _assume(file: LinkFile, questions: Mapping[str, Question], *, reads_all: bool) -> dict[str, str]:
+def _assume(questions: Mapping[str, Question], *, reads_all: bool) -> dict[str, str]:
     """Return answers with which the rows can be read."""
-    assumed, missing = dict[str, str](), list_missing_fields(file)
-    taken = {name_field(one) for one in file.layout.columns if one not in REPEATABLE}
+    assumed = dict[str, str]()
     for name, question in questions.items():
         answer = question.proposed or next((one.value for one in question.options), "")
         if question.scope is Scope.COLUMN:
-            assumed[name] = answer if answer not in taken and (reads_all or answer in missing) else IGNORED
-            taken |= set() if FIELDS.get(answer) in REPEATABLE else {answer}
+            assumed[name] = answer if reads_all or FIELDS.get(answer) not in CHARGES else IGNORED
         elif question.topic == COLUMN_OF and answer != NO_COLUMN:
             assumed[COLUMN_PREFIX + answer] = question.subject
         else:

@@ -22,7 +22,7 @@ from node.core.base.output_model import OutputModel
 from node.core.base.private_file import chown_to_folder_owner
 from node.core.store.connections import connect
 from node.core.store.locator import LOCATOR_FILE
-from node.core.store.reversal import PREVIOUS_VERSION
+from node.core.store.migrations import READABLE_VERSION
 from node.core.store.store import STORE_FILE, read_store
 from node.operations.backup.basis import BackupBasis, describe_basis, record_basis
 from node.operations.backup.day_copies import copy_days_to_vault
@@ -122,7 +122,7 @@ def take_backup(
 def _read_present_basis(settings: NodeSettings) -> BackupBasis | None:
     try:
         network = load_network(settings.network_file)
-        with closing(read_store(settings.data_folder / STORE_FILE, PREVIOUS_VERSION)) as connection:
+        with closing(read_store(settings.data_folder / STORE_FILE, READABLE_VERSION)) as connection:
             nodes = [one.sp for one in load_network_state(connection, network).now.nodes]
             return describe_basis(connection, settings, network, nodes)
     except (
@@ -241,7 +241,7 @@ def _copied(settings: NodeSettings, copy: Path) -> tuple[int, int, str]:
         )
     copy.unlink(missing_ok=True)
     copy.touch(mode=0o600)
-    with closing(read_store(store, PREVIOUS_VERSION)) as source, closing(connect(copy, "rwc")) as target:
+    with closing(read_store(store, READABLE_VERSION)) as source, closing(connect(copy, "rwc")) as target:
         source.backup(target)
         target.execute("PRAGMA journal_mode = DELETE")
         save_archive_folder(target, settings)

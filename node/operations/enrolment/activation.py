@@ -26,6 +26,7 @@ from node.operations.enrolment.signed_terms import (
     TermsStatus,
     classify_terms,
     describe_open_terms,
+    is_outdated,
     iter_kept_terms,
     keep_terms,
 )
@@ -39,6 +40,8 @@ from node.operations.governance.act_submission import (
 from node.operations.governance.documents import DocumentSubmissionError
 from node.operations.governance.fund_grants import build_grant_entry
 from node.pipeline.funds.checks import check_change
+from node.pipeline.funds.directory import FundDirectory
+from node.pipeline.funds.records import FundChange
 from node.pipeline.funds.shared_lists import read_grant
 from node.pipeline.ssis.ssi import (
     SsiChange,
@@ -98,6 +101,8 @@ def enrol_all(
         except EnrolmentPendingError as error:  # a firm must not trade on a part of its SSIs
             outcome.waiting.append(str(error))
             outcome.stopped.add(one.request.firm.lei)
+        else:
+            outcome.remaining.extend(one.submit_aliases())
     firms = {*(act.institution for act in starts), *(one.request.firm.lei for one in enrolments)}
     state = load_current_state(node.settings)
     outcome.done.extend(text for one in enrolments for text in one.list_refused_terms())
@@ -143,13 +148,22 @@ class ProviderNode:
         kept = iter_kept_terms(self.folder, state)
         terms = [one for one in kept if (one.statement.broker, one.statement.investor) in relationships]
         for one in terms:
-            if classify_terms(state, one) is TermsStatus.DUE:
-                act = one.get_statement(state.next_number(one.statement.institution))
-                try:
-                    state = self.submit(act, open_terms(one.document, state.genesis)[0])
-                except (IneffectiveActError, DocumentSubmissionError) as error:
-                    # The matching version may have changed since the request. Exact rules are safe.
-                    outcome.remaining.append(f"The terms of {act.broker} and {act.investor} wait: {error}")
+            if classify_terms(state, one) is not TermsStatus.DUE:
+                continue
+            act = one.get_statement(state.next_number(one.statement.institution))
+            if is_outdated(self.folder, state, one):
+                [other] = {act.broker, act.investor} - {act.institution}
+                outcome.remaining.append(
+                    f"The terms that {state.now.by_lei[act.institution].name} signed for"
+                    f" {state.now.by_lei[other].name} exceed the tolerances stated since, and are not"
+                    " submitted. Both firms have to sign the new terms, or rules on the page."
+                )
+                continue
+            try:
+                state = self.submit(act, open_terms(one.document, state.genesis)[0])
+            except (IneffectiveActError, DocumentSubmissionError) as error:
+                # The matching version may have changed since the request. Exact rules are safe.
+                outcome.remaining.append(f"The terms of {act.broker} and {act.investor} wait: {error}")
         agreed = (one.statement for one in terms if classify_terms(state, one) is TermsStatus.AGREED)
         for sides in dict.fromkeys((act.broker, act.investor) for act in agreed):
             names = " and ".join(state.now.by_lei[lei].name for lei in sides)
@@ -228,14 +242,47 @@ class Enrolment:
         if entry is not None:
             self._publish(entry)
         for proposal in self.request.proposals:
-            if self._find_change(proposal) is None:
-                self._publish(build_ssi_entry(load_current_state(self.settings), lei, proposal))
-            if (change := self._find_change(proposal)) is None:
-                raise EnrolmentPendingError(_SLOW)
-            if change.answer is None:
-                with open_reader(self.settings) as view:
-                    entry = self._build_approval(view, change)
-                self._publish(entry)
+            if not self._has_aliases(proposal):
+                self._submit_proposal(proposal)
+
+    def submit_aliases(self) -> list[str]:
+        """Submit a broker's own account numbers, as far as their funds are known. Name those that wait.
+
+        A trade with a missing alias only waits, so the broker starts without it.
+        """
+        lei, causes = self.request.firm.lei, dict[str, None]()
+        for proposal in filter(self._has_aliases, self.request.proposals):
+            due = list[FundChange]()
+            with open_reader(self.settings) as view:
+                state = view.network_state
+                for one in proposal.funds or ():
+                    # A record that exists is from an earlier run, or the staff's, which is newer.
+                    if FundDirectory(state).get_record(lei, one.fund.investor, one.fund.account):
+                        continue
+                    faults = [str(text) for _, text in check_change(view.connection, state, lei, one)]
+                    causes |= dict.fromkeys(f"{one.fund.account.code}: {text}" for text in faults[:1])
+                    due += [] if faults else [one]
+            if due:
+                self._submit_proposal(proposal.model_copy(update={"funds": tuple(due)}))
+        if not causes:
+            return []
+        return [
+            f"The account numbers of {self.request.firm.name} wait for {len(causes)} of its clients' funds"
+            f" ({next(iter(causes))}). Repeat this command once those funds are shared with it."
+        ]
+
+    def _has_aliases(self, proposal: SsiProposal) -> bool:
+        return self.request.firm.role is Role.BROKER and bool(proposal.funds)
+
+    def _submit_proposal(self, proposal: SsiProposal) -> None:
+        if self._find_change(proposal) is None:
+            self._publish(build_ssi_entry(load_current_state(self.settings), self.request.firm.lei, proposal))
+        if (change := self._find_change(proposal)) is None:
+            raise EnrolmentPendingError(_SLOW)
+        if change.answer is None:
+            with open_reader(self.settings) as view:
+                entry = self._build_approval(view, change)
+            self._publish(entry)
 
     def list_refused_terms(self) -> list[str]:
         """Name the request's terms that the firm has not signed."""

@@ -13,7 +13,7 @@ from node.operations.enrolment.request import (
     read_request,
     write_request,
 )
-from node.operations.enrolment.signed_terms import TermsStatus, classify_terms, iter_kept_terms
+from node.operations.enrolment.signed_terms import TermsStatus, classify_terms, is_outdated, iter_kept_terms
 from node.operations.enrolment.terms_document import TERMS_MAX
 from node.reporting.breaks.relationship_items import list_missing_signatures
 
@@ -64,6 +64,7 @@ def _list_waiting_terms(folder: Path, state: NetworkState, lei: str) -> dict[str
         for one in iter_kept_terms(folder, state)
         if lei in {(act := one.statement).broker, act.investor} - {act.institution}
         and classify_terms(state, one) is TermsStatus.WAITING
+        and not is_outdated(folder, state, one)
     }
 
 

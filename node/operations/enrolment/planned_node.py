@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
+from canonical.contracts import CONTRACTS
 from canonical.identifiers import FundAccount
 from canonical.message import Role
 from canonical.settlement.participants import is_among
@@ -45,6 +46,8 @@ class PlannedNode:
 
     def __init__(self, folder: Path, settings: NodeSettings, lei: str) -> None:
         self.folder, self.settings, self.current = folder, settings, load_current_state(settings)
+        # A node that has not run yet announces its release before any firm is activated.
+        self.current.installed.setdefault(settings.sp, tuple(CONTRACTS))
         network, served = self.current.now, self.current.served_by(settings.sp)
         self.today: date = current_time(ZoneInfo(network.time_zone)).date()
         paths = sorted((folder / DRAFTS_FOLDER).glob(f"*{REQUEST_SUFFIX}"))

@@ -169,6 +169,10 @@ def describe_request(request: EnrolmentRequest) -> Iterator[str]:
         yield "- lets its staff manage its funds, with a second person's approval"
     for proposal in request.proposals:
         for change in proposal.funds or ():
+            if (fund := change.fund).investor != firm.lei:
+                own = ", ".join(map(format_code, fund.aliases))
+                yield f"- means the fund {format_code(fund.account)} of {fund.investor} by {own}"
+                continue
             name = f": {change.fund.name}" if change.fund.name else ""
             yield f"- has the fund {', also called '.join(map(format_code, change.fund.codes))}{name}"
         for detail in proposal.details:

@@ -7,9 +7,11 @@ from pathlib import Path
 from node.consortium.network_state.proposals import ProposalState
 from node.consortium.network_state.state import NetworkState
 from node.core.base.private_file import make_private_folder, write_private
+from node.core.rules.rule_cures import read_cure
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER, ClientFiles
 from node.operations.enrolment.request import EnrolmentConsent, read_consent
-from node.operations.enrolment.terms_document import SignedTerms
+from node.operations.enrolment.terms_document import SignedTerms, open_terms
+from node.operations.enrolment.tolerance_list import load_tolerances
 
 _SUFFIX = ".terms.json"
 
@@ -59,6 +61,13 @@ def describe_open_terms(state: NetworkState, terms: SignedTerms) -> str | None:
             " since. The firms can sign them on the page."
         )
     return None
+
+
+def is_outdated(folder: Path, state: NetworkState, terms: SignedTerms) -> bool:
+    """Return whether signed terms exceed the tolerances that either firm states now. Raises SetupError."""
+    cure = read_cure(open_terms(terms.document, state.genesis)[1].rules)
+    lists = (load_tolerances(folder, lei) for lei in (terms.statement.broker, terms.statement.investor))
+    return any(usual and usual.is_exceeded_by(cure) for usual in lists)
 
 
 def keep_terms(folder: Path, consent: EnrolmentConsent) -> None:

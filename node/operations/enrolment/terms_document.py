@@ -85,7 +85,7 @@ def describe_terms(rules: Rules) -> Iterator[str]:
         yield "The asset manager states its own amounts, or affirms the broker's."
     yield from describe_rule_cure(cure)
     yield from describe_loss(rules, cure.tolerances)
-    yield f"No {'other ' if cure.tolerances else ''}rounding difference is tolerated."
+    yield f"No {'other ' if cure.tolerances else ''}difference is tolerated."
 
 
 def sign_terms(

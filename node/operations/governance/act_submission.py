@@ -28,7 +28,12 @@ from node.consortium.network.act import (
     encode_act,
     proposal_id,
 )
-from node.consortium.network.act_descriptions import SHORT_DIGITS, describe_act, shorten_description
+from node.consortium.network.act_descriptions import (
+    SHORT_DIGITS,
+    describe_act,
+    short_contract,
+    shorten_description,
+)
 from node.consortium.network.network_file import Member
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.shared_day import read_shared_day
@@ -49,10 +54,12 @@ from node.operations.governance.documents import document_entries
 from node.operations.governance.version_rollback import find_rollback_problem
 from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
+from node.pipeline.publishing.upgrade_state import is_pending
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.ssis.ssi_readers import find_unreadable_ssis
 from node.reporting.inspection.market_notices import find_release_obstacle
 from node.reporting.inspection.store_reader import StoreReader, open_reader
+from node.reporting.inspection.upgrade_status import suggest_finalizing
 
 ATTEMPTS = 3
 BUSY_SECONDS = 10.0
@@ -172,18 +179,31 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     if any(isinstance(act, DestroyDay) for act in acts):  # one clock must not end the day
         today = min(today, read_shared_day(view.connection, network_state, view.settings.sp))
     for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):
+        _check_upgrade(view, act)
         try:
             network_state.apply(view.settings.sp, act, position, today)
         except ActRejectedError as error:
-            raise IneffectiveActError(
-                f"this change would have no effect: {error}{_remedy(network_state, act)}"
-            ) from error
+            remedy = _remedy(network_state, act) or suggest_finalizing(
+                view.connection, network_state, str(error)
+            )
+            raise IneffectiveActError(f"this change would have no effect: {error}{remedy}") from error
         _check_rules(network_state, act, position)
         _check_consent(view, act)
         if isinstance(act, Delegate):
             _check_new_provider(view, network_state, act)
         if isinstance(act, SetCalendar):
             _check_no_queued_calendar(view, act)
+
+
+def _check_upgrade(view: StoreReader, act: GovernanceAct) -> None:
+    """Raise if a vote is for a matching version that the release before a pending upgrade lacks."""
+    if not isinstance(act, ActivateContract) or not is_pending(view.connection, view.settings.sp):
+        return
+    if act.contract not in view.network_state.installed.get(view.settings.sp, ()):
+        raise ActSubmissionError(
+            f"this member's upgrade is not final, and a vote for {short_contract(act.contract)} would close"
+            " the way back: run `yakujo node finalize` first"
+        )
 
 
 def _check_rules(network_state: NetworkState, act: GovernanceAct, position: int) -> None:

@@ -21,8 +21,8 @@ from node.core.store.connections import connect
 from node.core.store.file import as_store_error
 from node.core.store.history import iter_bundles
 from node.core.store.lifetimes import TABLES, list_tables
-from node.core.store.migrations import FIRST_VERSION
-from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION
+from node.core.store.migrations import FIRST_VERSION, READABLE_VERSION
+from node.core.store.reversal import PREVIOUS_RELEASE
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import WriteLock
@@ -72,9 +72,17 @@ def downgrade(data_folder: Path) -> Path:
     """
     with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
-        with closing(read_store(store, PREVIOUS_VERSION)) as reading:
-            if obstacle := find_ledger_obstacle(reading):
-                raise StoreError("\n".join((obstacle, *_iter_unsupported(reading))))
+        with closing(read_store(store, READABLE_VERSION)) as reading:
+            if has_withdrawals(reading):
+                raise StoreError(
+                    "an instruction was withdrawn from a custodian's queue, and releases before 0.10.0"
+                    " would send it: stay on this release"
+                )
+            if has_packs(reading):
+                raise StoreError(
+                    "custodians' answers are packed on the ledger, which releases before 0.9.0 would skip."
+                    f" {TO_PREVIOUS}"
+                )
             if reason := next(_iter_unsupported(reading), None):
                 raise StoreError(f"{reason}. {TO_PREVIOUS}")
         new.unlink(missing_ok=True)
@@ -92,21 +100,6 @@ def downgrade(data_folder: Path) -> Path:
         return aside
 
 
-def find_ledger_obstacle(reading: sqlite3.Connection) -> str | None:
-    """Describe what is new on the ledger, and so rules out every earlier release."""
-    if has_withdrawals(reading):
-        return (
-            "an instruction was withdrawn from a custodian's queue, and releases before 0.10.0 would send it:"
-            " stay on this release"
-        )
-    if has_packs(reading):
-        return (
-            "custodians' answers are packed on the ledger, which releases before 0.9.0 would skip:"
-            " stay on this release"
-        )
-    return None
-
-
 def find_shared_firm(reading: sqlite3.Connection, network: Network, sp: str) -> str | None:
     """Describe a firm whose answers another node may have packed since this one has stopped."""
     # No node packs until all have announced that they can. A stopped node's announcement stands.
@@ -117,8 +110,8 @@ def find_shared_firm(reading: sqlite3.Connection, network: Network, sp: str) -> 
             continue
         if others := sorted({delegation.sp for delegation in firm.delegations} - {sp}):
             return (
-                f"all nodes run this release, so {others[0]} may have packed custodians' answers for"
-                f" {firm.name}, which releases before 0.9.0 would skip: stay on this release"
+                f"{others[0]} may have packed custodians' answers for {firm.name}, which releases before"
+                f" 0.9.0 would skip. {TO_PREVIOUS}"
             )
     return None
 
@@ -153,7 +146,7 @@ def _iter_unsupported(reading: sqlite3.Connection) -> Iterator[str]:
 
 def _write(new: Path, store: Path) -> None:
     """Copy the tables in the first release's schema, including the content of archived days."""
-    with closing(read_store(store, PREVIOUS_VERSION)) as reading:
+    with closing(read_store(store, READABLE_VERSION)) as reading:
         new.touch(mode=0o600)
         with closing(connect(new, "rwc")) as connection:
             for table in KEPT:

@@ -8,7 +8,9 @@ samples       sends the drafts' samples, and sorts their rejections
 sample_run    judges each trade of the samples
 case_trades   builds made-up trades in the firm's markets
 cases         plays the go-live cases, and the styles of a counterparty
-rehearse      the whole rehearsal, with the terms that it proposes; rounded_prices has those for prices
+proposed_terms Today's cures within the firms' limits; rounded_prices has the tolerances for prices
+stand_in_accounts the funds whose code would be instructed as their account
+rehearse      the whole rehearsal
 report_files  the printable report, and its summary for the activation
 
 This question has one mechanism. Extend it, and add no second one.

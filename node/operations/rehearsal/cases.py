@@ -59,10 +59,11 @@ _OUTCOMES: Final = {
 
 @dataclass(slots=True)
 class PlayedCases:
-    """The cases' results."""
+    """The cases' results. without_account: the funds whose code stood in for a safekeeping account."""
 
     cases: list[CaseResult] = field(default_factory=list[CaseResult])
     styles: list[CaseResult] = field(default_factory=list[CaseResult])
+    without_account: list[str] = field(default_factory=list[str])
     specimens: dict[tuple[str, str], Specimen] = field(default_factory=dict[tuple[str, str], Specimen])
 
 
@@ -245,6 +246,9 @@ class _Player:
         status = result.status if result else TradeStatus.UNKNOWN
         outcome = _OUTCOMES.get(status) or status.name.lower().replace("_", " ")
         holds = self._stage.list_holds(self._firms[self._own], result.trade) if result and is_distinct else ()
+        if result and is_distinct:
+            lei = self._firms[self._own]
+            self.played.without_account += self._stage.list_funds_without_account(lei, result.trade)
         if reasons := "; ".join(dict.fromkeys(one.reason for one in holds)):
             outcome = f"the instruction is held: {reasons}"
         elif status is not expected:

@@ -10,11 +10,12 @@ from canonical.encoding import canonical_bytes
 from node.consortium.setup.settings import load_client_settings
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER, ClientFiles
 from node.operations.enrolment.request import read_request
+from node.operations.enrolment.tolerance_list import locate_tolerances
 from node.operations.rehearsal.tariff_files import list_tariff_files
 
 
 def digest_inputs(folder: Path, lei: str, counterparties: Collection[str]) -> dict[str, str]:
-    """Return a digest for each draft of a firm or its counterparties, and for its tariffs, by name."""
+    """Return by name a digest of a firm's tariffs, and of both sides' drafts and tolerances."""
     found = dict[str, str]()
     for path in sorted((folder / DRAFTS_FOLDER).glob("*.toml")):
         with suppress(YakujoError):  # a draft with errors takes no part
@@ -22,6 +23,8 @@ def digest_inputs(folder: Path, lei: str, counterparties: Collection[str]) -> di
             if firms & {lei, *counterparties}:
                 found[path.stem] = _digest(_read_draft(ClientFiles(folder, path.stem)))
     found["a tariff"] = _digest(one.read_bytes() for one in list_tariff_files(folder, lei))
+    for firm in (one for one in (lei, *counterparties) if locate_tolerances(folder, one).exists()):
+        found[f"the tolerances of {firm}"] = _digest([locate_tolerances(folder, firm).read_bytes()])
     return found
 
 

@@ -23,10 +23,15 @@ class RehearsalCounts(NamedTuple):
     made_up: int = 0
     unknown: int = 0
 
-    def describe_rate(self) -> str:
-        """State the straight-through rate, rounded down; a range if the samples leave trades open."""
+    def describe_rate(self, *, has_gaps: bool = False) -> str:
+        """State the straight-through rate, rounded down; a range if the samples leave trades open.
+
+        has_gaps: some later trades are known to need a person, although none of these may.
+        """
         if not (total := sum(self)) or total == self.unknown:
             return "unknown"
+        if has_gaps and not self.touched:
+            return "unproven"
         least, most = 100 * self.straight // total, 100 * (total - self.touched) // total
         if least == most:
             return f"{least}%"
@@ -84,6 +89,7 @@ class FirmReport:
     """All that the firm is told. period: the samples' first and last trade date.
 
     unchecked: the counterparties without a sample here. has_tariff: the terms include rules from --tariff.
+    missing_accounts, unknown_marks: the obstacles that the samples' trades need not show.
     """
 
     name: str
@@ -100,6 +106,19 @@ class FirmReport:
     unknown: list[str]
     unchecked: list[str]
     has_tariff: bool
+    missing_accounts: list[str]
+    unknown_marks: list[str]
+
+    def describe_rate(self, counts: RehearsalCounts) -> str:
+        """State a rate under the signed rules."""
+        return counts.describe_rate(has_gaps=bool(self.missing_accounts or self.unknown_marks))
+
+    def describe_forecast(self, today: RehearsalCounts, under_terms: RehearsalCounts) -> str:
+        """State a rate under the proposed terms. If they help, it shows the firm what signing gains."""
+        if under_terms == today or self.missing_accounts:
+            return self.describe_rate(under_terms)
+        scope = " of new trades" if self.unknown_marks and sum(under_terms) > under_terms.unknown else ""
+        return under_terms.describe_rate() + scope
 
     @property
     def tally(self) -> RehearsalCounts:

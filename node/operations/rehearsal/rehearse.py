@@ -1,43 +1,37 @@
-"""Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases.
-
-For a broker that never confirms, the proposal is `confirm_by_calculation` under a tariff, and otherwise
-`confirm_by_acceptance` if the asset manager states amounts. For an asset manager that neither states nor
-affirms amounts, it is `auto_affirm`, only under a tariff. If both firms state amounts or have a tariff, the
-rounding term is proposed, in the currencies of their samples and SSIs. A larger diagnosed rounding gets a
-tolerance of its size, as does a price with fewer decimals. Nothing is proposed for a guest.
-"""
+"""Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from canonical.message import Kind, Role
 from canonical.rules import Rules
-from node.consortium.network_state.market_rules import can_sign_tolerances, can_tolerate_fees
-from node.core.rules.rounding_term import build_rounding_term, describe_loss
+from node.core.rules.rounding_term import describe_loss
 from node.core.rules.rule_cures import (
-    TARIFF_RULES,
     RuleCure,
     apply_cure,
     describe_rule_cure,
     find_added_cure,
-    merge_tolerances,
 )
+from node.onboarding.new_client.change_marks import describe_unknown_marks
+from node.onboarding.new_client.client_files import ClientFiles
+from node.onboarding.new_client.question_file import QuestionFile
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.case_trades import CaseMarket, list_markets
 from node.operations.rehearsal.cases import PlayedCases, play_cases
+from node.operations.rehearsal.proposed_terms import TermsChoice, choose_terms
 from node.operations.rehearsal.readiness import FirmReport, Readiness, RelationshipResult, join_examples
-from node.operations.rehearsal.rounded_prices import build_price_term
 from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
-from node.pipeline.settlement.ssi_gaps import describe_gaps, list_ssi_currencies
-from node.reporting.breaks.cures import CURES, CureKind
+from node.operations.rehearsal.stand_in_accounts import describe_missing_accounts, list_funds_without_account
+from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.reporting.breaks.cures import RULE_CAUSES
 from node.reporting.breaks.relationship_items import list_missing_signatures
-from node.reporting.breaks.rounding import find_rounding
 from node.reporting.breaks.touch_causes import TouchCause
 
 MARKETS_MAX: Final = 50
+_TERMS_MAY_END: Final = {*RULE_CAUSES, TouchCause.CHARGES, TouchCause.PRICE}
 
 
 def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_: None) -> Readiness:
@@ -52,12 +46,12 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     today = run_samples({})
     markets = list_markets(plan, today.stated)
     played = play_cases(assumed, markets[:MARKETS_MAX], samples, today)
-    terms = {lei: _propose_terms(assumed, today, lei) for lei in assumed.counterparties}
+    choices = {lei: choose_terms(assumed, today, lei) for lei in assumed.counterparties}
+    terms = {lei: one.cure for lei, one in choices.items()}
     changed = {lei: rules for lei, cure in terms.items() if (rules := _apply(assumed, lei, cure))}
-    curable = {CURES[one.cause] for lei in changed for one in today.rank_causes(lei)}
-    rounds_prices = any(each.field == "price" for cure in terms.values() for each in cure.tolerances)
-    may_differ = assumed.tariffs or rounds_prices or curable & {CureKind.TOLERANCE, CureKind.AGREEING_RULE}
-    cured = run_samples(changed) if may_differ else today
+    causes = {one.cause for lei in changed for one in today.rank_causes(lei)}
+    cured = run_samples(changed) if assumed.tariffs or causes & _TERMS_MAY_END else today
+    funds = list_funds_without_account(assumed, cured, played.without_account)
     names = {lei: assumed.get_name(lei) for lei in terms} | (
         {"": "unknown counterparty"} if "" in today.trades else {}
     )
@@ -71,7 +65,7 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
                 name,
                 today.count(lei),
                 today.rank_causes(lei),
-                _describe_terms(assumed, lei, changed[lei]) if lei in changed else [],
+                _describe_terms(assumed, lei, choices.get(lei, TermsChoice()), changed.get(lei)),
                 cured.count(lei),
             )
             for lei, name in names.items()
@@ -84,46 +78,15 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
         unknown=[*_list_unknown(plan, today, markets), *_list_unseen_acceptances(assumed, today, changed)],
         unchecked=_list_unchecked(plan),
         has_tariff=bool(assumed.tariffs),
+        missing_accounts=[describe_missing_accounts(firm.name, funds)] if funds else [],
+        unknown_marks=[*_list_unknown_marks(plan)],
     )
-    obstacles = [*dict.fromkeys(_list_obstacles(plan, today, cured if assumed.tariffs else today, played))]
+    found = (*report.missing_accounts, *_list_obstacles(assumed, today, cured, played), *report.unknown_marks)
+    obstacles = [*dict.fromkeys((*(one.obstacle for one in choices.values() if one.obstacle), *found))]
     accepted = sum(not one.is_rejected for trades in today.trades.values() for one in trades)
     proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
     signatures = [*_check_relationships(plan)]
     return Readiness(report, proposed, obstacles, signatures, today.instructions, today.rejected, accepted)
-
-
-def _propose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
-    """Propose the automatic steps that a relationship lacks, and its rounding term."""
-    if not assumed.can_sign(lei):
-        return RuleCure()
-    state, rules, trades = assumed.plan.current, assumed.get_planned_rules(lei), run.trades.get(lei, ())
-    causes = {cause for one in trades for cause in one.causes}
-    has_tariff, agreeing = rules.commission is not None, list[str]()
-    for cause in (TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED):
-        step = run.find_step(lei, cause, rules) if cause in causes else None
-        if step and (has_tariff or step not in TARIFF_RULES):
-            agreeing.append(step)
-
-    # Only a diagnosed rounding between two real messages gets a wider tolerance than the term's.
-    rounded = (one.result for one in trades if one.result and TouchCause.ROUNDING in one.causes)
-    cures = (one for one in map(find_rounding, rounded) if can_sign_tolerances(state, one))
-    tolerances = [each for one in cures for each in one]
-    for trade in trades:
-        if trade.result and not trade.is_made_up:
-            tolerances += build_price_term(trade.result, trade.currency, rules)
-    # Two calculations, by both firms or by one and the tariff, will round apart one day.
-    confirms = TouchCause.UNCONFIRMED not in causes or run.sends_confirmations(lei)
-    both_calculate = confirms and run.may_state_amounts(lei)
-    if (both_calculate or has_tariff) and lei in assumed.plan.firms:
-        currencies = _list_currencies(assumed.plan, run, lei)
-        tolerances += build_rounding_term(rules, currencies, with_fees=can_tolerate_fees(state))
-    return RuleCure(merge_tolerances(tolerances), tuple(agreeing))
-
-
-def _list_currencies(plan: PlannedNode, run: SampleRun, lei: str) -> set[str]:
-    """List the currencies of both firms' samples and SSIs, so that both rehearsals propose the same term."""
-    own, theirs = (list_ssi_currencies(plan.list_ssis(firm), plan.today) for firm in (plan.firm.lei, lei))
-    return own | theirs | run.currencies[lei]
 
 
 def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:
@@ -133,13 +96,16 @@ def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:
     return cured if cured != assumed.rules.get(lei, Rules()) else None
 
 
-def _describe_terms(assumed: Assumptions, lei: str, rules: Rules) -> list[str]:
+def _describe_terms(assumed: Assumptions, lei: str, choice: TermsChoice, rules: Rules | None) -> list[str]:
     """Describe what the proposed rules add to the signed ones."""
+    notes = [f"{choice.obstacle[:1].upper()}{choice.obstacle[1:]}."] if choice.obstacle else []
+    if rules is None:
+        return notes
     added = find_added_cure(assumed.rules.get(lei, Rules()), rules)
     texts: list[str] = [*describe_rule_cure(added), *describe_loss(rules, added.tolerances)]
     if lei in assumed.tariffs:
         texts.append("The firms sign the given rules, and any step that needs them, after the activation.")
-    return texts
+    return [*texts, *filter(None, [choice.basis]), *notes]
 
 
 def _list_unchecked(plan: PlannedNode) -> list[str]:
@@ -152,15 +118,28 @@ def _list_unchecked(plan: PlannedNode) -> list[str]:
     ]
 
 
+def _list_unknown_marks(plan: PlannedNode) -> Iterator[str]:
+    for client in (one.name for one in plan.senders if one.institution == plan.firm.lei):
+        questions = QuestionFile(ClientFiles(plan.folder, client).questions, plan.firm.lei)
+        yield from describe_unknown_marks(client, questions)
+
+
 def _list_obstacles(
-    plan: PlannedNode, run: SampleRun, under_tariff: SampleRun, played: PlayedCases
+    assumed: Assumptions, run: SampleRun, cured: SampleRun, played: PlayedCases
 ) -> Iterator[str]:
+    plan = assumed.plan
     yield from (
         f"the draft {name} has errors, and takes no part: {text}" for name, text in plan.unusable.items()
     )
     yield from run.obstacles
-    known = set(run.obstacles)
-    yield from (f"under the given rules, {one}" for one in under_tariff.obstacles if one not in known)
+    # A break that the terms end needs only the signatures that the firms give anyway.
+    yield from (text for difference, text in run.breaks.items() if difference in cured.breaks)
+    known, rules = {*run.obstacles}, "given rules" if assumed.tariffs else "proposed terms"
+    further = (*cured.obstacles, *(text for one, text in cured.breaks.items() if one not in run.breaks))
+    yield from (f"under the {rules}, {one}" for one in further if one not in known)
+    for lei, funds in cured.without_account.items():
+        if funds and lei != plan.firm.lei:
+            yield describe_missing_accounts(assumed.get_name(lei), funds)
     yield from (
         f"made-up case, {one.name}: {one.outcome}"
         for one in played.cases

@@ -59,8 +59,8 @@ def save_report(plan: PlannedNode, readiness: Readiness) -> ReadinessSummary:
     summary = ReadinessSummary(
         name=report.name,
         day=report.day,
-        rate=report.tally.describe_rate(),
-        rate_under_terms=report.under_terms.describe_rate(),
+        rate=report.describe_rate(report.tally),
+        rate_under_terms=report.describe_forecast(report.tally, report.under_terms),
         obstacles=len(readiness.obstacles),
         path=_locate(folder, report.lei, "html"),
         unchecked=tuple(report.unchecked),
@@ -99,12 +99,13 @@ def describe_if_outdated(folder: Path, lei: str, summary: ReadinessSummary) -> s
 
 def remove_report(folder: Path, lei: str) -> None:
     """Delete a firm's report, which its drafts no longer bear out."""
-    for extension in ("json", "html"):
+    for extension in ("json", "html", "txt"):
         _locate(folder, lei, extension).unlink(missing_ok=True)
 
 
 def _locate(folder: Path, lei: str, extension: str) -> Path:
-    return folder / DRAFTS_FOLDER / f"{lei}.readiness.{extension}"
+    # Another name keeps the provider's own file from being sent with the firm's.
+    return folder / DRAFTS_FOLDER / f"{lei}.{'rehearsal' if extension == 'txt' else 'readiness'}.{extension}"
 
 
 @cache

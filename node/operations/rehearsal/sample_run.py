@@ -37,12 +37,12 @@ from node.pipeline.history.message_state import find_senders
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.reporting.breaks.cures import (
     RULE_CAUSES,
-    choose_step,
     describe_cure,
     describe_rule_advice,
     name_cause,
 )
 from node.reporting.breaks.message_touches import classify_problems
+from node.reporting.breaks.rule_offers import find_step_cure
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 
 
@@ -113,6 +113,8 @@ class SampleRun:
     trades: by counterparty; an empty LEI for an unknown one. obstacles: for the provider alone.
     stated: the firm's accepted messages. kinds: of the samples' messages, by sender and counterparty.
     mirrored: the LEIs of the firms with made-up messages. orphans: the firm's messages that cannot be judged.
+    steps: the cure of each missing step, by counterparty and cause. breaks: their obstacles, by difference.
+    without_account: the funds whose code stands in for a safekeeping account, by the instructing firm.
     """
 
     def __init__(self, assumed: Assumptions, stage: RehearsalStage, rules: Mapping[str, Rules]) -> None:
@@ -123,9 +125,11 @@ class SampleRun:
         self.stated, self.kinds = list[TradeMessage](), defaultdict[tuple[str, str], set[Kind]](set)
         self.mirrored, self.orphans, self.origins = set[str](), list[str](), list[SampleOrigin]()
         self.currencies = defaultdict[str, set[str]](set)  # of both sides' samples, by counterparty
+        self.steps = dict[tuple[str, TouchCause], RuleCure | None]()
+        self.without_account = defaultdict[str, list[str]](list)
+        self.breaks = dict[str, str]()
         self._named = NamedTrades[JudgedTrade]()
         self._stated_in = defaultdict[str, list[TradeMessage]](list)  # the firm's messages, by source
-        self._sent = defaultdict[str, set[Kind]](set)  # to any firm, by sender
         self._real = set[str]()  # the sources of the samples' messages
         self._marked = defaultdict[tuple[str, str], list[TouchCause]](list)  # by counterparty and reference
         self._held = defaultdict[tuple[str, str], list[str]](list)  # funds, by firm and reason
@@ -135,8 +139,6 @@ class SampleRun:
         run = self._stage.run
         rejected = samples.send(run, progress)
         self._note_messages(rejected)
-        for sender, kinds in samples.rejected_kinds.items():
-            self._sent[sender] |= kinds
         self.origins = self._stage.find_origins()
         before, open_trades = dict(run.results), group_open_trades(run)
         own = [one for one in open_trades if self._firm.role in map(get_sender, one)]
@@ -181,19 +183,19 @@ class SampleRun:
         shown = self.kinds[self._firm.lei if self._firm.role is Role.INVESTOR else lei, lei]
         return Kind.INVESTOR_CALCULATION in shown or not shown
 
-    def sends_confirmations(self, lei: str) -> bool:
-        """Return whether a relationship's broker has a confirmation for any firm in its sample."""
-        return Kind.CONFIRMATION in self._sent[self._firm.lei if self._firm.role is Role.BROKER else lei]
-
-    def find_step(self, lei: str, cause: TouchCause, rules: Rules) -> str | None:
-        """Name the rule that would take a relationship's missing step; None if none may."""
+    def _find_step(self, lei: str, cause: TouchCause) -> RuleCure | None:
+        """Ask for Today's cure of a relationship's missing step, before any message is made up."""
         if not self._assumed.can_sign(lei):
             return None
-        # The broker's system can confirm, so one day's sample is no reason to give up that check.
-        if cause is TouchCause.UNCONFIRMED and rules.commission is None and self.sends_confirmations(lei):
-            return None
-        # A tariff still checks the asset manager's amounts, which an acceptance does not.
-        return choose_step(cause, rules, can_accept=rules.commission is None and self.may_state_amounts(lei))
+        run, rules = self._stage.run, self._assumed.get_planned_rules(lei)
+        results = (one for one in list_current_results(run).values() if one.status is TradeStatus.PENDING)
+        pending = [one.trade for one in results if self._assumed.get_other(one.broker, one.investor) == lei]
+        broker = self._firm.lei if self._firm.role is Role.BROKER else lei
+        has_answers = Kind.ALLOCATION_RESPONSE in self.kinds[broker, lei] | self.kinds[broker, ""]
+        # Only a sample with the broker's answers, beside this firm's allocations, shows that it does not
+        # accept them. Otherwise the report names the assumption, which two firms with a tariff do not need.
+        assumes = not (pending and has_answers) and rules.commission is None and self.may_state_amounts(lei)
+        return find_step_cure(run.connection, cause, rules, pending, assumes_acceptance=assumes)
 
     def _advise(self, lei: str, cause: TouchCause) -> str:
         """Say what ends a cause, without the rules that cannot apply to this counterparty."""
@@ -201,8 +203,7 @@ class SampleRun:
             return describe_cure(cause).en
         if cause is TouchCause.ROUNDING:
             return describe_rule_advice(cause, RuleCure() if self._assumed.can_sign(lei) else None).en
-        step = self.find_step(lei, cause, self._assumed.get_planned_rules(lei))
-        return describe_rule_advice(cause, RuleCure(agreeing=(step,)) if step else None).en
+        return describe_rule_advice(cause, self.steps.get((lei, cause))).en
 
     def _get_other(self, message: TradeMessage) -> str:
         return self._assumed.get_other(message.broker.lei, message.investor.lei)
@@ -213,14 +214,14 @@ class SampleRun:
             for message in one.messages:
                 other = self._assumed.get_other(message.broker.lei, message.investor.lei)
                 self.kinds[one.sender, other].add(message.kind)
-                self._sent[one.sender].add(message.kind)
                 if isinstance(message, TradeMessage):
                     self.currencies[other].add(get_currency(message))
                 if one.sender == self._firm.lei and isinstance(message, TradeMessage):
                     self.stated.append(message)
                     self._stated_in[one.source].append(message)
-        for each in rejected:  # its counterparty may be any
-            self.kinds[each.sender, ""].update(each.kinds)
+        for each in rejected:  # without a known counterparty, it may be for any
+            is_known = each.counterparty in self._assumed.counterparties and not each.is_orphan
+            self.kinds[each.sender, each.counterparty if is_known else ""].update(each.kinds)
 
     def _mark(self, trade: Sequence[TradeMessage], cause: TouchCause) -> None:
         """Note a cause that the made-up messages will hide."""
@@ -253,10 +254,13 @@ class SampleRun:
             step, shown = _STEPS[role], self.kinds[sender, other] | self.kinds[sender, ""]
             if shown.isdisjoint(step.kinds) and not any(getattr(agreeing, one) for one in step.rules):
                 self._mark(trade, step.cause)
+                if (other, step.cause) in self.steps:
+                    continue
+                self.steps[other, step.cause] = cure = self._find_step(other, step.cause)
                 gap = step.gap.format(name(receiver))
                 advice = f"{self._advise(other, step.cause)} If it does send them, add them to its sample"
                 planned = self._assumed.get_planned_rules(other)
-                if planned.commission is None and self.find_step(other, step.cause, planned) in TARIFF_RULES:
+                if planned.commission is None and cure and cure.agreeing[0] in TARIFF_RULES:
                     advice += ". To rehearse under their tariff, give --tariff FILE"
                 self.obstacles.append(f"the sample of {name(sender)} {gap}. {advice}")
 
@@ -335,7 +339,8 @@ class SampleRun:
             ):
                 trade.causes[cause] = [f"differs in: {join_examples(fields)}"] if fields else []
             advice = " ".join(f"{name_cause(one).en}: {self._advise(other, one)}" for one in trade.causes)
-            self.obstacles.append(f"{_describe_break(result)}. {advice}".strip())
+            difference = _describe_break(result)
+            self.breaks[difference] = f"{difference}. {advice}".strip()
 
     def _judge_instructions(self, trade: JudgedTrade, result: Result, touches: Sequence[Touch]) -> None:
         # A made-up block lacks the references by which the real one may tell two trades apart.
@@ -345,8 +350,14 @@ class SampleRun:
             holds[lei] = [
                 one for one in self._stage.list_holds(lei, result.trade) if is_real or not one.is_duplicate
             ]
-            for one in holds[lei]:
+            # Which of its banks a counterparty connects is no obstacle for this firm.
+            for one in (each for each in holds[lei] if lei == self._firm.lei or not each.is_unconnected):
                 self._held[lei, one.reason].append(one.fund)
+            funds = self._stage.list_funds_without_account(lei, result.trade)
+            self.without_account[lei] += funds
+            # The instruction leaves, but no custodian knows such an account.
+            if funds and lei == self._firm.lei:
+                trade.causes[TouchCause.MISSING_SSI] = ["no safekeeping account"]
         causes = [one.cause for one in touches if one.cause in HOLD_CAUSES]
         causes = [one for one in causes if is_real or one is not TouchCause.POSSIBLE_DUPLICATE]
         reasons = [one.reason for one in holds[self._firm.lei]]

@@ -31,7 +31,8 @@ GUESTS_ADVICE: Final = (
 _REMEDIES: Final = {
     Rule.UNKNOWN_PARTY: "Give that client --counterparty CODE=LEI for its own code, or the firm its --bic."
     f" {GUESTS_ADVICE}",
-    Rule.UNKNOWN_ACCOUNT: "Add it to a new asset manager's --funds, or on the page under Settings, Funds",
+    Rule.UNKNOWN_ACCOUNT: "If it is a broker's own number, it needs an alias: hand over its list of them."
+    " Add a new fund to the asset manager's --funds, or on the page under Settings, Funds",
     Rule.UNKNOWN_INSTRUMENT: "Import a list that has it, with --securities or `yakujo data securities"
     " import`",
 }
@@ -59,10 +60,7 @@ class SampleRejection(NamedTuple):
 
 
 class Samples:
-    """The samples of a firm and of its drafted counterparties. statements: by client, without FIX answers.
-
-    rejected_kinds: by sender's LEI, once the samples are sent. They include the messages to third firms.
-    """
+    """The samples of a firm and of its drafted counterparties. statements: by client, without FIX answers."""
 
     def __init__(self, plan: PlannedNode) -> None:
         # An asset manager's file may affirm the broker's confirmations, so the brokers' go first.
@@ -70,7 +68,6 @@ class Samples:
         self._plan, self._clients = plan, {one.name: one for one in senders}
         self.statements = {one.name: read_statements(plan, one) for one in senders}
         self._answers = {one.name: plan.read_sample(one, FIX_ANSWERS.__contains__) for one in senders}
-        self.rejected_kinds = defaultdict[str, set[Kind]](set)
 
     def send(self, run: DryRun, progress: Progress) -> list[SampleRejection]:
         """Send all samples, and return the rejections. A counterparty's with third firms are left out."""
@@ -86,11 +83,9 @@ class Samples:
         rejected = defaultdict[str, dict[str, SampleRejection]](dict)
         for name, source, reference, *texts in fetch_all(run.connection, _REJECTED):
             one = SampleRejection(self._clients[name].institution, reference, (), load_problems(*texts))
-            rejected[name][source] = one
-        found = [one for name, each in rejected.items() for one in self._add_kinds(run, name, each)]
-        for rejection in found:
-            self.rejected_kinds[rejection.sender].update(rejection.kinds)
-        return [one for one in found if not _is_of_third_firm(self._plan, one.sender, one.problems)]
+            if not _is_of_third_firm(self._plan, one.sender, one.problems):
+                rejected[name][source] = one
+        return [one for name, each in rejected.items() for one in self._add_kinds(run, name, each)]
 
     def _add_kinds(
         self, run: DryRun, name: str, rejected: dict[str, SampleRejection]

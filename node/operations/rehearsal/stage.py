@@ -21,6 +21,7 @@ from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.message_state import find_senders, store_origins
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.settlement.fund_status import describe_finding, list_settlement_statuses
+from node.pipeline.settlement.records import find_instruction
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.pipeline.terms.security_kind import KIND
 from node.reporting.breaks.touch_causes import Touch, TouchCause
@@ -34,11 +35,12 @@ _CANCELLING: Final = "SELECT reference FROM instruction WHERE standing = 'cancel
 
 
 class Hold(NamedTuple):
-    """One reason why a fund's instruction is not sent."""
+    """One reason why a fund's instruction is not sent. is_unconnected: its bank has no client here."""
 
     fund: str
     reason: str
     is_duplicate: bool = False
+    is_unconnected: bool = False
 
 
 class SampleOrigin(NamedTuple):
@@ -102,14 +104,25 @@ class RehearsalStage:
             if status.state is not State.HELD and status.hold is None:
                 continue
             findings = status.hold.list_findings() if status.hold else ()
-            doubts = (one for one in findings if one.text_code == "release_possible_duplicate")
-            duplicates = tuple(describe_finding(one)[0][0] for one in doubts)
-            yield from (Hold(status.account, text, text.startswith(duplicates)) for text, _ in status.why)
+            duplicates, banks = (
+                tuple(describe_finding(one)[0][0] for one in findings if one.text_code == code)
+                for code in ("release_possible_duplicate", "release_other_custodian")
+            )
+            for text, _ in status.why:
+                yield Hold(status.account, text, text.startswith(duplicates), text.startswith(banks))
             for detail, own, claimed in list_disputes(self.run.connection, status.reference):
                 name = self.plan.firms[lei].name
                 why = f"the {detail.replace('_', ' ')} is {own} for {name} and {claimed} for its counterparty"
                 remedy = "correct the wrong sample or SSI, with --replace and --ssis or on the page"
                 yield Hold(status.account, f"{why}: {remedy}")
+
+    def list_funds_without_account(self, lei: str, trade: str) -> list[str]:
+        """List a trade's funds whose instruction leaves with their code as the safekeeping account."""
+        statuses = list_settlement_statuses(self.run.connection, lei, trade)
+        sent = (one for one in statuses if one.state is not State.HELD and one.hold is None)
+        records = (find_instruction(self.run.connection, one.reference) for one in sent)
+        instructions = (one.instruction for one in records if one)
+        return [one.account.code for one in instructions if not (one.own and one.own.account)]
 
     def take_deliveries(self) -> list[Specimen]:
         """Return what the node would have sent since the last call."""

@@ -76,10 +76,7 @@ TARGETS: Final = {
     "csv": Target(
         {"kind": "delimited"},
         "delimited",
-        tuple(
-            str(OWN_MAPPINGS / f"{name}.copy")
-            for name in ("notice", "confirmation", "allocations", "allocations")
-        ),
+        ("notice", "confirmation", *(str(OWN_MAPPINGS / "allocations.copy"),) * 2),
     ),
 }
 _FIGURES_SUFFIX: Final = "-F"

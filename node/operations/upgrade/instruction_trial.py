@@ -10,6 +10,7 @@ from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import SettlementInstruction
 from node.consortium.network_state.state import NetworkState
 from node.core.store import instruction_table
+from node.operations.upgrade.recent_work import SentInstruction
 from node.operations.upgrade.trial_report import Change, TrialReport
 from node.pipeline.clients.client import Client
 from node.pipeline.contracts.records import MatchStateCache
@@ -41,9 +42,9 @@ class InstructionTrial:
         checks = _LastingChecks(state, deliveries, facts)
         self._dispatcher = InstructionDispatcher(state, deliveries, facts, checks)
 
-    def try_instruction(self, reference: str) -> None:
+    def try_instruction(self, sent: SentInstruction) -> None:
         """Decide an instruction again, with the result for which it was sent."""
-        connection = self._connection
+        connection, reference = self._connection, sent.reference
         record = find_instruction(connection, reference)
         text = instruction_table.latest_result(connection, reference)
         if record is None or text is None:
@@ -51,7 +52,10 @@ class InstructionTrial:
         # A removed custodian gets no more instructions, and `check` reports funds without one by itself.
         if not (custodians := self._deliveries.find_recipients(connection, record.instruction)):
             return
-        result, client = OUTCOME.validate_json(text), custodians[0].name
+        result, client = OUTCOME.validate_json(text), sent.client
+        if all(one.name != client for one in custodians):  # its fund has moved, so it counts there
+            client = custodians[0].name
+            self._report.recent_instructions.update({sent.client: -1, client: 1})
         assert isinstance(result, Result), "as asked for"
         self._dispatcher.send(connection, result, record.instruction)
         self._report.instructions[client] += 1

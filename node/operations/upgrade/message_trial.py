@@ -4,19 +4,20 @@ import json
 import re
 import sqlite3
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
 from adapters.mapping.multipart import is_head
-from canonical.message import Cancellation, Message
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.connections import fetch_all
+from node.core.store.part_table import HeldPart, PartGroup
 from node.core.store.raw_table import StoredArrival
+from node.operations.upgrade.message_comparison import MessageComparison
 from node.operations.upgrade.trial_report import Change, TrialReport
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
@@ -30,6 +31,7 @@ from node.pipeline.clients.message_parser import (
 )
 from node.pipeline.history.message_state import WHOLE, MessageState
 from node.pipeline.inbound.failed_messages import FailedMessage, read_one_by_one
+from node.pipeline.inbound.multipart import digest_parts, locate_numbered_part
 from node.pipeline.inbound.steps.citations import check_citations
 from node.pipeline.inbound.steps.counterparty import find_counterparty
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
@@ -41,12 +43,9 @@ _RECORDS: Final = "SELECT source, fate, echo FROM submission WHERE raw = ?"
 _POSITION: Final = "SELECT MIN(position) FROM submission JOIN said USING (source) WHERE raw = ?"
 _PARTS: Final = """SELECT COUNT(*) FROM submission
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ? AND client = ?"""
-_FROM_HISTORY: Final = (
-    *("reference", "replaces", "cancels", "answers", "about", "links", "parts", "refused_accounts"),
-    *("settlement", "remarks", "as_stated", "derived"),
-)
-"""The fields that intake rewrites from earlier messages or SSIs, or that carry its own notes."""
-_FUND_LISTS: Final = ("allocations", "funds")
+
+GatheredParts = defaultdict[tuple[str, str], list[UnresolvedMessage]]
+"""The parts read so far of messages that are not yet whole, by client and source. They may span batches."""
 
 
 class _Accepted(NamedTuple):
@@ -65,11 +64,12 @@ class MessageTrial:
         state: NetworkState,
         clients: Mapping[str, Client],
         report: TrialReport,
+        parts: GatheredParts,
     ) -> None:
         self._connection, self._state, self._clients, self._report = connection, state, clients, report
         self._contract: str | None = None
         self._parser = MessageParser(MasterDataIndex(state), contract=lambda: self._contract)
-        self._parts = defaultdict[tuple[str, str], list[UnresolvedMessage]](list)
+        self._parts, self._comparison = parts, MessageComparison(connection)
 
     def try_arrival(self, number: int) -> None:
         """Read an arrival at its own time and matching version, so that neither makes a difference."""
@@ -90,15 +90,37 @@ class MessageTrial:
             return
         items = list(read_one_by_one(self._parser, client, arrival))
         by_source = {item.source: item for item in keep_stored_sources(self._connection, arrival, items)}
+        linked = {record.whole for record in accepted.values()}
+        if unlinked := accepted.keys() - by_source.keys() - linked:
+            by_source |= self._join_parts(client, arrival, items, unlinked)
         for source, record in accepted.items():
             if source in by_source and (item := self._complete(client, by_source[source], record)):
-                self._compare(client, arrival, item, record.submission)
+                # A message that came in parts stands for all of them.
+                parts = self._parts.pop((client.name, record.whole or ""), ())
+                self._compare(client, arrival, item, record.submission, len(parts) or 1)
 
         # The rejection of a whole file, or of several rows, has a source of its own.
         unknown = (item for source, item in by_source.items() if source not in records)
         if rejection := next(filter(_find_rejection, unknown), None):
-            for _ in range(len(accepted.keys() - by_source.keys()) or 1):
-                self._compare(client, arrival, rejection, None)
+            self._compare(client, arrival, rejection, None, len(accepted.keys() - by_source.keys()) or 1)
+
+    def _join_parts(
+        self, client: Client, arrival: StoredArrival, items: Sequence[ReadItem], sources: Collection[str]
+    ) -> dict[str, ReadItem]:
+        """Read the messages whose parts all came in this arrival, and which alone have a record."""
+        groups = defaultdict[PartGroup, list[tuple[HeldPart, UnresolvedMessage]]](list)
+        for number, item in enumerate(items):
+            if isinstance(item, UnresolvedMessage) and (rule := client.mapping(item.name).parts):
+                if place := locate_numbered_part(client.name, item.name, rule, item.decoded):
+                    held = HeldPart(place.number, place.total, arrival.id, number, "", arrival.digest)
+                    groups[place.group].append((held, item))
+        found = dict[str, ReadItem]()
+        for (_, name, _), parts in groups.items():
+            parts.sort(key=lambda part: part[0].number)
+            if (source := digest_parts(held for held, _ in parts)) in sources:
+                read = self._parser.read(client, name, [item.decoded for _, item in parts], source, None)
+                found.update(zip([source], read, strict=False))
+        return found
 
     def _load_records(self, client: Client, arrival: int) -> dict[str, _Accepted | None]:
         """Return what became of an arrival's messages, by source; None unless it was accepted."""
@@ -113,10 +135,8 @@ class MessageTrial:
 
     def _complete(self, client: Client, item: ReadItem, record: _Accepted) -> ReadItem | None:
         """Read a message that needs its other parts or a cited message; None while they are missing."""
-        if not isinstance(item, UnresolvedMessage):
+        if not isinstance(item, UnresolvedMessage) or record.submission is None:
             return item
-        if record.submission is None:
-            return None
         mapping, parts, counterparty = client.mapping(item.name), [item.decoded], None
         if record.whole is not None and (rule := mapping.parts) is not None:
             gathered = self._parts[client.name, record.whole]
@@ -134,21 +154,22 @@ class MessageTrial:
         return next(self._parser.read(client, item.name, parts, record.submission.source, counterparty), None)
 
     def _compare(
-        self, client: Client, arrival: StoredArrival, item: ReadItem, stored: Submission | None
+        self, client: Client, arrival: StoredArrival, item: ReadItem, stored: Submission | None, count: int
     ) -> None:
-        self._report.messages[client.name] += 1
         name = stored.messages[0].reference if stored else f"raw:{arrival.id}"
         if rejection := _find_rejection(item) or self._find_misfit(client, item, stored):
             problem = rejection.answer.problems[0]
             field = re.sub(r"(line|row|part) \d+|\[\d+\]", "", problem.field)
             example = f"{name}: {rejection.answer.text}"
-            self._report.add(client.name, Change.REJECTED, f"{field} {problem.rule}", example)
+            self._report.add(client.name, Change.REJECTED, f"{field} {problem.rule}", example, count)
         elif stored is not None:
-            messages = item.submission.messages if isinstance(item, ParsedSubmission) else ()
-            if difference := next(_iter_differences(stored.messages, messages), None):
+            read = item.submission if isinstance(item, ParsedSubmission) else None
+            role, securities = client.institution.role, self._parser.directory.securities
+            if difference := self._comparison.find_difference(stored, read, role, securities):
                 field, before, now = difference
                 example = f"{name}: {field} was {before}, and is now {now}"
-                self._report.add(client.name, Change.READ_DIFFERENTLY, field, example)
+                self._report.add(client.name, Change.READ_DIFFERENTLY, field, example, count)
+        self._report.messages[client.name] += count
 
     def _find_misfit(self, client: Client, item: ReadItem, stored: Submission | None) -> DirectReply | None:
         """Reject a message that does not fit the one that it cites, as the ledger was before it."""
@@ -169,62 +190,3 @@ class MessageTrial:
 def _find_rejection(item: ReadItem) -> DirectReply | None:
     reply = item.reply if isinstance(item, FailedMessage) else item
     return reply if isinstance(reply, DirectReply) and reply.answer.problems else None
-
-
-def _iter_differences(stored: Sequence[Message], read: Sequence[Message]) -> Iterator[tuple[str, Any, Any]]:
-    """Yield each field that is read differently, with its stored and its new value."""
-    if not read:
-        yield "the message", "matched", "only recorded"
-    # Intake builds a change from the trade's earlier messages too, so the ledger lacks its plain reading.
-    if any(message.replaces is not None or isinstance(message, Cancellation) for message in stored):
-        return
-    by_kind, derived = {message.kind: message for message in stored}, _list_derived(read)
-    for message in read:
-        if (before := by_kind.get(message.kind)) is not None:
-            yield from _compare_fields("", before.model_dump(), message.model_dump(exclude=derived))
-        # Intake may turn a response into a consent, but keeps the kind of a new trade.
-        elif all(hasattr(other, "terms") for other in stored):
-            yield "the kind", stored[0].kind.value, message.kind.value
-
-
-def _list_derived(read: Sequence[Message]) -> dict[str, Any]:
-    """Name the fields that intake may derive from other messages, in the form of pydantic's `exclude`."""
-    # A block's totals grow as its funds come one by one, and so does its average price.
-    if any(hasattr(message, "funds") for message in read):
-        return {"block": True}
-    if any(hasattr(message, "allocations") for message in read):
-        return {"block": {"quantity", "gross"}}
-    if any(hasattr(message, "terms") for message in read):
-        return {}
-    # A response takes these from the message that it cites.
-    return {"broker": True, "investor": True, "account": True}
-
-
-def _compare_fields(path: str, before: Any, now: Any) -> Iterator[tuple[str, Any, Any]]:
-    if isinstance(before, dict) and isinstance(now, dict):
-        for name in now:
-            if name in _FUND_LISTS:
-                yield from _compare_funds(before[name], now[name])
-            elif name not in _FROM_HISTORY:
-                yield from _compare_fields(f"{path} {name}".strip(), before.get(name), now[name])
-    # Intake fills in what a message leaves out, as from the firm's SSIs.
-    elif now is not None and now != before:
-        yield path, _format_value(before), _format_value(now)
-
-
-def _compare_funds(before: Sequence[Any], now: Sequence[Any]) -> Iterator[tuple[str, Any, Any]]:
-    """Compare each fund with its nearest stored line. Intake may have added funds from earlier messages."""
-    lines = defaultdict[str, list[Any]](list)
-    for line in before:
-        lines[line["account"]["code"]].append(line)
-    for line in now:
-        code = line["account"]["code"]
-        differences = (list(_compare_fields("fund", stored, line)) for stored in lines[code])
-        yield from min(differences, key=len, default=[("a fund", "absent", code)])
-
-
-def _format_value(value: Any) -> str:
-    if isinstance(value, dict | tuple):
-        parts = value.values() if isinstance(value, dict) else value
-        return " ".join(_format_value(part) for part in parts if part is not None) or "empty"
-    return "empty" if value is None else str(value)

@@ -1,104 +1,106 @@
-"""Find what the previous release would skip, lose, misread or send. Each release rewrites this module."""
+"""Find what the previous release would skip, lose or misread. Each release rewrites this module."""
 
 import sqlite3
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
-from adapters.origin_marks import REJECTS
-from canonical.release.finding import CONFLICT, OWN_TERMS, Finding, Supplier, build_finding
+from node.consortium.network.act import ActivateContract
 from node.consortium.network_state.state import NetworkState
-from node.consortium.setup.settings import NodeSettings
-from node.core.store import rejected_deliveries, swift_table
-from node.core.store.due_marks import count_marks
+from node.consortium.securities.trade_market import INTERNATIONAL
 from node.core.store.reversal import PREVIOUS_RELEASE
 from node.core.store.statements import declare
-from node.core.store.store import fetch_all
-from node.operations.recovery.downgrade import find_ledger_obstacle, find_shared_firm
-from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.table_answers import load_answers
-from node.pipeline.clients.table_client import TableClient
-from node.pipeline.settlement.holds import list_held_messages, parse_hold, record_hold
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.tables.layout import BLOCK_ACCOUNT
+from node.core.store.store import fetch_all, read_setting
+from node.pipeline.publishing.capabilities import Capability, find_announced
+from node.pipeline.settlement.holds import parse_hold, record_hold
+from node.pipeline.settlement.withdrawals import has_withdrawals, list_unable
+from node.pipeline.trade_notes.objections import has_order_totals
 
-_UNREAD_REJECTS: Final = "SELECT client FROM main.raw WHERE state = 'stored' AND instr(origin, ?)"
-_UNCANCELLED: Final = "SELECT reference FROM main.instruction WHERE standing IN ('cancelling', 'kept')"
-
-
-def iter_obstacles(
-    connection: sqlite3.Connection, settings: NodeSettings, state: NetworkState
-) -> Iterator[str]:
-    """Describe all that rules out the previous release now, each with its remedy."""
-    if obstacle := find_ledger_obstacle(connection) or find_shared_firm(connection, state.now, settings.sp):
-        yield obstacle
-    yield from _iter_lost_data(connection, settings)
-    yield from _iter_ignored_answers(connection, settings, state)
+_NEW_MATCHING: Final = "matching/9"
+_NEW_VARIANT: Final = ("variant", "objection")
+_LONG_JOBS: Final = {
+    "catch-ups": "matching the past trades of a new grant",
+    "queue review": "reviewing its queued instructions after a restore",
+}
+"""The jobs that this release does in portions, by the setting that records their progress."""
+_CORRECTING: Final = """SELECT DISTINCT client FROM main.raw WHERE origin GLOB 'corrected:*' AND id IN (
+    SELECT id FROM main.raw WHERE state = 'stored'
+    UNION SELECT raw FROM waiting_message UNION SELECT raw FROM part) ORDER BY client"""
 
 
-def _iter_lost_data(connection: sqlite3.Connection, settings: NodeSettings) -> Iterator[str]:
-    if count_marks(connection):
+def iter_obstacles(connection: sqlite3.Connection, state: NetworkState, sp: str) -> Iterator[str]:
+    """Describe all that is on the ledger, or on its way there, and that no earlier release can follow."""
+    for choice in state.contracts.all:
+        if (choice.contract or "").partition(":")[0] == _NEW_MATCHING:
+            event = "the network was founded on" if choice.by < 0 else "the members have voted for"
+            yield f"{event} {_NEW_MATCHING}, which {PREVIOUS_RELEASE} lacks"
+            break
+    if _has_new_bond_market(connection, state, sp):
         yield (
-            f"instructions are due to be checked or sent, which {PREVIOUS_RELEASE} would forget: run the"
-            " node until it has worked them off"
+            f"the network has adopted a market for {INTERNATIONAL} bonds, in which {PREVIOUS_RELEASE} would"
+            " derive settlement dates without the holidays of a bond's currency"
         )
-    rejecting = {reject.client for reject in rejected_deliveries.list_open(connection)}
-    rejecting.update(name for (name,) in fetch_all(connection, declare(_UNREAD_REJECTS, "raw"), REJECTS))
-    for name in sorted(rejecting.intersection(client.name for client in settings.clients)):
+    if has_withdrawals(connection):
+        yield f"an instruction was withdrawn from a custodian's queue, and {PREVIOUS_RELEASE} would send it"
+    if has_order_totals(connection):
         yield (
-            f"client {name} has rejected messages, which {PREVIOUS_RELEASE} would count as delivered: run"
-            " the node, and send them again with `yakujo client resend`"
+            "a broker has busted or corrected a fill of a working order, and"
+            f" {PREVIOUS_RELEASE} cannot read the order's new totals"
         )
 
 
-def _iter_ignored_answers(
-    connection: sqlite3.Connection, settings: NodeSettings, state: NetworkState
-) -> Iterator[str]:
-    """Name the answers about tables that the previous release loads without an error, and then ignores."""
-    for served in (client for client in settings.clients if client.institution in state.now.by_lei):
-        client = build_client(served, state.now, settings.provider_bic)
-        if not isinstance(client, TableClient):
-            continue
-        from_page = {name: answer.option.value for name, answer in load_answers(connection, client).items()}
-        for name, answer in (client.source.rule.answers | from_page).items():
-            if name.startswith(BLOCK_ACCOUNT) and answer == "yes":
-                yield (
-                    f"client {client.name} has the answer {name}, and {PREVIOUS_RELEASE} could book those"
-                    " block rows as a further fund: move its file out of clients/ until the next upgrade"
-                )
+def _has_new_bond_market(connection: sqlite3.Connection, state: NetworkState, sp: str) -> bool:
+    """Return whether the network got its market for XS bonds after a node's upgrade was final.
+
+    A market from before is the members' own, and the previous release has always read it in its way.
+    """
+    since = find_announced(connection, Capability.CURRENCY_CALENDARS, sp)
+    if since is None:
+        return False
+    before, now = (
+        any(INTERNATIONAL in one.securities for one in network.markets)
+        for network in (state.at(since), state.now)
+    )
+    return now and not before
 
 
-def list_unguarded(connection: sqlite3.Connection) -> dict[str, str]:
-    """Describe, by reference, the instructions that the previous release may send or replace at once."""
-    found = dict[str, str]()
-    # It checks each held instruction again when it starts, and lacks these checks.
-    for reference, _, hold in list_held_messages(connection):
-        if any(map(_is_new, hold.findings)) and (record := find_instruction(connection, reference)):
-            found[reference] = f"{_name_fund(record)}: held, as it contradicts a firm's own message"
-    # It can take such an instruction for cancelled, and send what waits for that. Both could then settle.
-    for (reference,) in fetch_all(connection, declare(_UNCANCELLED, "instruction")):
-        if (record := find_instruction(connection, reference)) and record.progress.is_replaced:
-            found[reference] = f"{_name_fund(record)}: replaced by its custodian, so any correction waits"
-    return found
+def iter_unfinished(connection: sqlite3.Connection) -> Iterator[str]:
+    """Describe the jobs that are half done, and that the previous release would take for finished."""
+    for setting, job in _LONG_JOBS.items():
+        if read_setting(connection, setting) is not None:
+            yield f"the node is still {job}: run it until it has finished"
 
 
-def _name_fund(record: InstructionRecord) -> str:
-    return f"trade {record.trade}, fund {record.instruction.account.code}"
-
-
-def _is_new(finding: Finding) -> bool:
-    return finding.code == CONFLICT or ("variant", OWN_TERMS) in finding.values
+def iter_cautions(connection: sqlite3.Connection, state: NetworkState, sp: str) -> Iterator[str]:
+    """Describe what has not taken effect yet, and what the previous release could then not follow."""
+    for (client,) in fetch_all(connection, declare(_CORRECTING, "raw")):
+        yield (
+            f"A user's correction of a message from {client} still waits, and {PREVIOUS_RELEASE} will not"
+            " apply it. Have the firm send the corrected message again."
+        )
+    for proposal in state.proposals.open:
+        act = proposal.act
+        if isinstance(act, ActivateContract) and act.contract.partition(":")[0] == _NEW_MATCHING:
+            yield f"A vote on {_NEW_MATCHING} is open. If it passes, {PREVIOUS_RELEASE} stops matching."
+    for firm in (state.now.by_lei[lei] for lei in sorted(state.now.served_by(sp))):
+        others = sorted({one.sp for one in firm.delegations} - {sp})
+        # A stopped node's announcement stands until the previous release has replaced it.
+        if others and not list_unable(connection, state.now, firm.lei):
+            yield (
+                f"Until {PREVIOUS_RELEASE} runs here, {' or '.join(others)} may withdraw queued instructions"
+                f" of {firm.name}, which {PREVIOUS_RELEASE} would take for live. Do not let the firm switch"
+                " to this provider before the next upgrade."
+            )
 
 
 def revert_rows(connection: sqlite3.Connection) -> None:
     """Rewrite the rows that the previous release cannot show."""
-    nearest = build_finding("record", Supplier.BOTH)
     query = "SELECT reference, institution, hold, awaits_release FROM hold"
     for reference, lei, text, is_own in fetch_all(connection, query):
         hold = parse_hold(text)
-        findings = tuple(nearest if _is_new(finding) else finding for finding in hold.findings)
+        findings = tuple(
+            replace(finding, values=tuple(one for one in finding.values if one != _NEW_VARIANT))
+            for finding in hold.findings
+        )
         if findings != hold.findings:
             record_hold(connection, lei, reference, hold._replace(findings=findings), is_own=bool(is_own))
-    # The rejects that remain name no delivery, or are those of a removed client.
-    for fault in swift_table.list_faults(connection, 0):
-        if fault.status == swift_table.CLIENT_REJECTED:
-            swift_table.close_client_rejects(connection, fault.client, [fault.reference])

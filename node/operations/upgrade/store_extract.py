@@ -1,4 +1,4 @@
-"""Copy a store's standing data and a sample of its work into memory, in the tables of this release.
+"""Copy a store's standing data and a batch of its work into memory, in the tables of this release.
 
 The store is only read, so the node of an earlier release can run on. Nothing decrypted reaches the disk.
 """
@@ -10,7 +10,7 @@ from typing import Final
 from node.core.store.connections import fetch_all
 from node.core.store.lifetimes import TABLES
 from node.core.store.migrations import apply_steps
-from node.operations.upgrade.recent_work import ROWS_SEARCHED, RecentWork
+from node.operations.upgrade.recent_work import RecentWork, has_message_states
 
 _POSITIONS: Final = "position IN (SELECT value FROM json_each(:positions))"
 _TRADES: Final = "trade IN (SELECT value FROM json_each(:trades))"
@@ -22,7 +22,7 @@ _SAMPLED: Final = {
     "raw": f"id IN {_ARRIVALS}",
     "submission": f"""rowid IN (
         SELECT rowid FROM submission WHERE raw IN {_ARRIVALS} OR source IN {_SOURCES}
-        UNION SELECT rowid FROM submission WHERE raw > (SELECT MAX(id) FROM raw) - {2 * ROWS_SEARCHED}
+        UNION SELECT rowid FROM submission WHERE {{is_part}}
         AND json_extract(echo, '$."@whole"') IN {_SOURCES})""",  # noqa: S608 - constants
     "said": _POSITIONS,
     "decided": _POSITIONS,
@@ -50,12 +50,14 @@ _SAMPLED: Final = {
 def copy_extract(store: sqlite3.Connection, work: RecentWork, extract: sqlite3.Connection) -> None:
     """Fill an empty database from a snapshot of a store, and migrate it. Raises sqlite3.Error."""
     keys = {name: json.dumps(list(getattr(work, name))) for name in ("positions", "trades", "arrivals")}
+    is_part = "fate = 'part'" if has_message_states(store) else "1"  # for the index
     query = "SELECT type, name, sql FROM sqlite_master WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'"
     # Triggers come after the rows, which must not fire them.
     for kind, name, definition in fetch_all(store, f"{query} ORDER BY type <> 'table', type = 'trigger'"):
         extract.execute(definition)
         if kind == "table":
-            rows = store.execute(f"SELECT * FROM {name} WHERE {_select_rows(name)}", keys)  # noqa: S608 - the schema's own names
+            condition = _select_rows(name).format(is_part=is_part)
+            rows = store.execute(f"SELECT * FROM {name} WHERE {condition}", keys)  # noqa: S608 - the schema's own names
             marks = ", ".join("?" * len(rows.description))
             extract.executemany(f"INSERT INTO {name} VALUES ({marks})", rows)  # noqa: S608 - as above
     [(version,)] = fetch_all(store, "PRAGMA user_version")

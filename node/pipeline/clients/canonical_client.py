@@ -103,7 +103,7 @@ class CanonicalClient(Client):
         return False
 
     @override
-    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
+    def _decode_sent(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the JSON submission in `raw`."""
         return self._json.decode(raw)
 

@@ -5,13 +5,14 @@ stores or ledgers.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from functools import cache, cached_property
+from functools import cache, cached_property, reduce
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, BinaryIO
 from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
+from adapters.corrected_cells import correct_message
 from adapters.errors import YakujoError
 from adapters.format import Format, NativeMessage, merge_files
 from adapters.mapping.check import DIFFERENCES
@@ -58,6 +59,7 @@ from node.pipeline.clients.settings_files import find_fallback_folder
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
 from node.pipeline.history.own_references import with_own_references
 from node.pipeline.history.withdrawal_copies import ID_CHARACTERS, name_dropped_funds
+from node.pipeline.tables.answered_file import split_answers
 from node.pipeline.terms.as_stated import with_stated_values
 from node.pipeline.terms.counterparty_codes import OwnCodes, get_addressee, with_own_codes
 from node.pipeline.terms.party_fields import has_shipped_party_rules, restate_decoded
@@ -262,7 +264,13 @@ class Client:
         return get is not None and get(decoded.fields) is not None
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
-        """Split and decode `raw` into native messages."""
+        """Split and decode `raw` into native messages. Of a correction, only its own message goes on."""
+        head, file = split_answers(raw)
+        if not head.corrections:
+            return self._decode_sent(raw)
+        return (reduce(correct_message, head.corrections, self._decode_sent(file)[head.number]),)
+
+    def _decode_sent(self, raw: bytes) -> tuple[NativeMessage, ...]:
         section, body = unpack_section(raw)
         if section is not None and isinstance(self._reader, SectionedFormat):
             return self._restate(self._guard.check(self._reader.decode_section(section, body)))
@@ -463,9 +471,13 @@ class Client:
 
     def can_copy_cancellation(self, earlier: Message) -> bool:
         """Return whether the client's copy of this message can be marked as cancelled."""
-        name = self.settings.copies.get(earlier.kind)
-        rules = self.mapping(name).constant if name is not None else ()
-        return any(TAKEN_BACK in rule.where for rule in rules)
+        if (name := self.settings.copies.get(earlier.kind)) is None:
+            return False
+        if any(TAKEN_BACK in rule.where for rule in self.mapping(name).constant):
+            return True
+        # A file's action column can say so too, unless the client gets the cancellations themselves.
+        has_column = any(TAKEN_BACK in rule.to for rule in self.mapping(name).field)
+        return has_column and Kind.CANCELLATION not in self.settings.copies
 
     def copies_each_fund(self, kind: Kind) -> bool:
         """Return whether the client gets this kind of message as a separate copy for each fund."""
@@ -506,7 +518,10 @@ class Client:
         message = address_instruction(self.guests.reveal(message, self.institution.lei), self.recipient)
         names = select_mappings(message, self.settings.instructions, self.instructions)
         beside = {"@now": current_time(self._zone), "@client": self._beside}
-        return write_instruction(message, own, self.settings, [*map(self.mapping, names)], beside, sent=sent)
+        mappings = [*map(self.mapping, names)]
+        return write_instruction(
+            message, own, self.settings, mappings, beside, whole_format=self.format, sent=sent
+        )
 
     def _writers(self, name: str) -> Sequence[str]:
         """Return the mappings that write copies when the client's settings name mapping `name`."""

@@ -69,7 +69,7 @@ from node.pipeline.compatibility.known_fields import (
 )
 from node.pipeline.history.trade_outline import echo_outlines
 from node.pipeline.publishing.outbox import serialize_submission
-from node.pipeline.tables.answered_file import split_answers
+from node.pipeline.tables.answered_file import read_answers
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -559,7 +559,9 @@ def decode_authenticated(
     client: Client, digest: str, raw: bytes, parser: MessageParser
 ) -> list[tuple[NativeMessage, str]]:
     """Decode bytes that have just arrived like `decode_with_sources`, if their signatures are right."""
-    return reject_unauthentic(client, digest, raw) or decode_with_sources(client, digest, raw, parser)
+    is_checked = bool(read_answers(raw).corrections)  # only an authentic message can be corrected
+    rejected = [] if is_checked else reject_unauthentic(client, digest, raw)
+    return rejected or decode_with_sources(client, digest, raw, parser)
 
 
 def decode_with_sources(
@@ -575,7 +577,7 @@ def decode_with_sources(
         decoded = client.read_file(raw, parser.directory.state, parser.contract, digest)
     else:
         decoded = client.decode(raw)
-    if isinstance(client, TableClient) and (head := split_answers(raw)[0]).original:
+    if isinstance(client, TableClient) and (head := read_answers(raw)).original:
         return select_continued(decoded, digest, head)
     if len(decoded) == 1 and section is None:
         return [(decoded[0], digest)]

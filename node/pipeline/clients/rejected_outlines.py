@@ -26,6 +26,7 @@ from node.pipeline.history.trade_outline import (
 )
 from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows, list_unnumbered_keys
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
+from node.pipeline.terms.defaults import PLACEHOLDER_PRICE
 from node.pipeline.terms.security_lookup import read_facts, resolve_instrument
 
 _FUND_LISTS: Final = ("allocations", "funds")
@@ -92,6 +93,8 @@ def _remove_rejected(document: _Document, problems: Iterable[Problem]) -> None:
     # A wrong sum does not tell which of its values is wrong. The comparison finds that out.
     for problem in (problem for problem in problems if problem.rule is not Rule.SUM):
         *steps, last = _split(problem.path)
+        if "price" in (*steps, last):
+            _remove_placeholder_prices(document)
         if last not in _SINGLE_VALUES:
             continue
         trees = [document]
@@ -102,6 +105,12 @@ def _remove_rejected(document: _Document, problems: Iterable[Problem]) -> None:
             trees = [tree[step] for tree in trees if isinstance(tree.get(step), dict)]
         for tree in trees:
             tree.pop(last, None)
+
+
+def _remove_placeholder_prices(document: _Document) -> None:
+    for fund in list_entries(document, "funds"):
+        if isinstance(price := fund.get("price"), dict) and price.get("value") == PLACEHOLDER_PRICE:
+            del price["value"]
 
 
 def _resolve_codes(index: MasterDataIndex, client: Client, document: _Document) -> None:

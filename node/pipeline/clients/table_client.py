@@ -10,12 +10,14 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from functools import reduce
 from hashlib import sha256
 from typing import BinaryIO
 
 from typing_extensions import override
 
 from adapters.clock import current_time
+from adapters.corrected_cells import correct_table
 from adapters.format import NativeMessage
 from adapters.formats.delimited.table import Table
 from adapters.mapping.mapping import LEFT, Completer, MappingResult
@@ -89,7 +91,7 @@ class TableClient(Client):
             others = {f"party:{shortened(one)}": OFF_NETWORK for one in blotter.other_counterparties}
             rule = rule.model_copy(update={"answers": rule.answers | others})
         return LinkFile(
-            table,
+            reduce(correct_table, head.corrections, table),
             raw,
             known,
             rule,

@@ -28,6 +28,7 @@ Reporting it:
     ambiguous_matches,               advice for a trade that fits several, or may be meant as a correction
     likely_corrections
     copies                           decides which counterparty messages each party may see
+    ended_messages                   finds the statements that end with a change, so that their copies end too
     resend_answer                    answers a resent message with its current status
     rejected_resends                 writes anew what a client has rejected
 

@@ -31,7 +31,12 @@ from node.core.store import decrypted_table, outcome_table
 from node.pipeline.contracts.ambiguous_matches import add_ambiguity_advice
 from node.pipeline.contracts.conflict_answers import report_still_agreed
 from node.pipeline.contracts.in_force import find_replacement, is_covered, iter_messages_in_force
-from node.pipeline.contracts.late_cancellations import find_cancelled_trade, report_cancelled
+from node.pipeline.contracts.late_cancellations import (
+    find_cancelled_trade,
+    is_cancelled_with_block,
+    report_cancelled,
+    report_received,
+)
 from node.pipeline.contracts.likely_corrections import (
     find_agreed_duplicates,
     find_split_fund,
@@ -55,12 +60,7 @@ def find_adviser(
         is_live = outcome_table.last_status(connection, trade) in _LIVE
         return partial(report_still_agreed if is_live else report_cancelled, trade)
     if isinstance(outcome, Rejection):
-        found = next(filter(_is_of_nothing, outcome.problems), None)
-        if found is None:
-            return _advising_agreed(connection, outcome)
-        if found.field == "answers":
-            return _advising_late(connection, alone.working, outcome, found)
-        return partial(_of_nothing, _instead(connection, alone.working, outcome, found))
+        return _advise_rejection(connection, alone, outcome)
     if isinstance(outcome, Result) and outcome.change is not None:
         is_refused = outcome.change.refused
         return (
@@ -78,6 +78,17 @@ def find_adviser(
     if isinstance(outcome, Result) and _is_rebooking(outcome):
         return partial(_explain_rebooking, outcome)
     return _suggest_other_trade(alone, outcome, role)
+
+
+def _advise_rejection(connection: sqlite3.Connection, alone: Alone, outcome: Rejection) -> Adviser | None:
+    if is_cancelled_with_block(connection, alone.working, outcome):
+        return report_received
+    found = next(filter(_is_of_nothing, outcome.problems), None)
+    if found is None:
+        return _advising_agreed(connection, outcome)
+    if found.field == "answers":
+        return _advising_late(connection, alone.working, outcome, found)
+    return partial(_of_nothing, _instead(connection, alone.working, outcome, found))
 
 
 def _is_rebooking(result: Result) -> bool:

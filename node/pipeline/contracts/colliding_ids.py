@@ -29,7 +29,7 @@ _ID_FIELDS: Final = {
     "Trade": ("candidates",),
     "MessageRecord": ("half",),
     "Singles": ("halves",),
-    "Result": ("trade", "candidates"),
+    "Result": ("trade", "candidates", "joined", "awaits_cancellation"),
 }
 """The fields that hold ids of halves, by class. `_rename_record` has the classes that embed them."""
 

@@ -26,6 +26,7 @@ from canonical.contracts.state import Working
 from canonical.message import Cancellation, ChangeResponse, Kind, Message, Role
 from canonical.problems import Rule
 from canonical.result import Receipt, Rejection, Result
+from canonical.settlement.annotations import list_parts
 from node.core.store import decrypted_table, outcome_table
 from node.pipeline.outbound.after_consent import CONSENTS
 
@@ -89,5 +90,59 @@ def report_cancelled(trade: str, answer: Answer) -> Answer:
     """Turn the receipt or rejection of such an entry into its confirmation."""
     text, text_ja = render_both("advice_already_cancelled")
     status = {"status": AnswerStatus.CANCELLED, "trade": trade, "reason": "", "problems": ()}
+    texts = {"text": text, "summary": text, "text_ja": text_ja, "summary_ja": text_ja}
+    return answer.model_copy(update={**status, **texts})
+
+
+def is_cancelled_with_block(connection: sqlite3.Connection, working: Working, outcome: Rejection) -> bool:
+    """Return whether a rejected entry only cancels a fund of a message that its author has cancelled whole.
+
+    A system that has sent a block and each of its funds cancels all of these messages. If the block was a
+    pending request, its cancellation has ended it at once, although its trade lives on.
+    """
+    if any(one.rule is not Rule.UNKNOWN_ACCOUNT for one in outcome.problems):
+        return False
+    [submission] = decrypted_table.submissions_at(connection, outcome.position)
+    late, *others = submission.messages
+    if others or not isinstance(late, Cancellation) or late.account is None:
+        return False
+    author, between = outcome.sources[0].author, relationship(outcome.broker, outcome.investor)
+
+    def list_records(reference: str) -> tuple[MessageRecord, ...]:
+        return (working.get(messages_key(between, author, reference), Messages) or Messages()).messages
+
+    def load(record: MessageRecord) -> list[Message]:
+        sent = decrypted_table.submissions_of(connection, record.source.raw)
+        return [one for each in sent for one in each.messages if one.reference == record.source.reference]
+
+    records = list_records(late.cancels)
+    if not records or any(one.live for one in records):
+        return False
+    block, side = load(records[0]), working.get(half_key(records[0].half), Half)
+    if side is None or all(part.account != late.account for one in block for part in list_parts(one)):
+        return False
+    other = working.get(half_key(side.other), Half) if side.other else None
+    names = (one.partition("/")[2] for one in (*side.mentions, *(other.mentions if other else ())))
+    standing = (
+        one
+        for name in names
+        for one in list_records(name)
+        if one.live and one.source.kind is Kind.CANCELLATION
+    )
+    # A correction that was merely withdrawn leaves the fund in the message that it was to replace.
+    is_correction = any(one.replaces for one in block)
+    return any(
+        isinstance(one, Cancellation)
+        and (one.cancels, one.account) == (late.cancels, None)
+        and (one.cancels_earlier or not is_correction)
+        for record in standing
+        for one in load(record)
+    )
+
+
+def report_received(answer: Answer) -> Answer:
+    """Turn the rejection of such a fund's cancellation into a receipt."""
+    text, text_ja = render_both("advice_cancelled_with_block")
+    status = {"status": AnswerStatus.RECEIVED, "reason": "", "problems": ()}
     texts = {"text": text, "summary": text, "text_ja": text_ja, "summary_ja": text_ja}
     return answer.model_copy(update={**status, **texts})

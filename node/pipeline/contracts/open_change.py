@@ -8,8 +8,12 @@ from canonical.result import AnyOutcome, Result, TradeStatus
 def with_open_change(view: View, outcome: AnyOutcome) -> AnyOutcome:
     """Return a result with its trade's pending change request attached, if it lacks that.
 
-    Otherwise the result would read as if the agreed trade were mismatched.
+    Otherwise the result would read as if the agreed trade were mismatched. A warning about another trade's
+    cancellation is dropped once that is answered.
     """
+    awaited = outcome.awaits_cancellation if isinstance(outcome, Result) else None
+    if awaited is not None and not isinstance(view(change_key(awaited)), Change):
+        outcome = outcome.model_copy(update={"awaits_cancellation": None})
     if not isinstance(outcome, Result) or outcome.change is not None:
         return outcome
     if outcome.status is not TradeStatus.CHANGE_REQUESTED:

@@ -15,8 +15,9 @@ from node.core.store.statements import declare
 from node.pipeline.contracts.colliding_ids import HalfIds
 
 RECENT_MAX = 6_000  # plus as many older ones; about 3 KiB each, 60 for 100 funds; reused minutes later
-# Longer records are not cached: rereading one is cheap compared with matching so many funds.
+# Only a few longer records are cached: a block that comes fund by fund needs its own at each message.
 HELD_CHARACTERS_MAX = 16_384
+LARGE_MAX = 16
 RESULTS_MAX = 1_000  # entries whose results are cached: nodes mostly confirm them within a second
 
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
@@ -34,6 +35,7 @@ class MatchStateCache:
         self.ids = HalfIds(checks=checks_ids)
         self._recent: dict[str, Canonical | None] = {}
         self._older: dict[str, Canonical | None] = {}
+        self._large: dict[str, Canonical | None] = {}  # the least recently used first
         self._changed: dict[str, Canonical | None] = {}
         self._written: dict[str, Canonical | None] = {}  # last written; may not be stored yet
         self._texts: dict[str, str | None] = {}
@@ -48,13 +50,16 @@ class MatchStateCache:
         if key in self._older:
             record = self._recent[key] = self._older[key]
             return record
+        if key in self._large:
+            return self._hold_large(key, self._large[key])
         if key in self._written:
             return self._written[key]
         row = connection.execute(declare(ONE_RECORD, "state", text=1), (key,)).fetchone()
         record = RECORDS[row[0]].model_validate_json(row[1]) if row is not None else None
-        if row is None or len(row[1]) <= HELD_CHARACTERS_MAX:
-            self._recent[key] = record
-            self._let_go()
+        if row is not None and len(row[1]) > HELD_CHARACTERS_MAX:
+            return self._hold_large(key, record)
+        self._recent[key] = record
+        self._let_go()
         return record
 
     def get_cached(self, key: str) -> Canonical | None:
@@ -84,9 +89,10 @@ class MatchStateCache:
         connection.executemany(declare(_PUT, "state", text=1), rows)
         connection.executemany(declare("DELETE FROM main.state WHERE key = ?", "state", text=1), gone)
         self._recent.update(self._changed)
+        self._large = {key: record for key, record in self._large.items() if key not in self._changed}
         for key, _, text in rows:
             if text is not None and len(text) > HELD_CHARACTERS_MAX:
-                del self._recent[key]
+                self._hold_large(key, self._recent.pop(key))
                 self._older.pop(key, None)
         self._let_go()
         self._written, self._changed = self._changed, {}
@@ -105,9 +111,18 @@ class MatchStateCache:
 
     def forget(self) -> None:
         """Clear all caches, after another process has written the store or changes were discarded."""
-        for held in (self._recent, self._older, self._changed, self._written, self._texts, self._results):
+        records = (self._recent, self._older, self._large, self._changed, self._written)
+        for held in (*records, self._texts, self._results):
             held.clear()
         self.ids.forget()
+
+    def _hold_large(self, key: str, record: Canonical | None) -> Canonical | None:
+        """Cache a long record as the most recently used, and return it."""
+        self._large.pop(key, None)
+        self._large[key] = record
+        if len(self._large) > LARGE_MAX:
+            del self._large[next(iter(self._large))]
+        return record
 
     def _let_go(self) -> None:
         """Evict the older generation of cached records when the recent one is full."""

@@ -8,7 +8,7 @@ from functools import partial
 import structlog
 
 from adapters.mapping.short_references import PARTS_MAX, lookup_digest
-from canonical.contracts.facade import Feature, find_due_rematch, has_feature
+from canonical.contracts.facade import Feature, clear_part_caches, find_due_rematch, has_feature
 from canonical.contracts.state import Decision, View
 from canonical.hearing import Copied
 from canonical.identifiers import SHORT_CHARACTERS
@@ -239,6 +239,7 @@ class SubmissionProcessor:
         changes = contract.forget(view, tuple(halves))
         found = collect_judgements(connection, view, halves, changes, key_ids) if halves else {}
         self._records.change(changes)
+        clear_part_caches()
         return found
 
     def _note_route(
@@ -288,7 +289,7 @@ class SubmissionProcessor:
         view = partial(self._records.get, connection)
         submission, contract = decided.submission, opened.contract.name
         released, waited = find_released_copies(connection, view, decision, submission, contract)
-        return pair_with_changes(view, decision, submission, released, contract), waited
+        return pair_with_changes(connection, view, decision, submission, released, contract), waited
 
     def _keep_decided(
         self,

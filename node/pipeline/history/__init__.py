@@ -15,6 +15,7 @@ A message and its state:
 References:
     references              resolves a reference to the state and the successor of its message
     by_reference, versions  a firm's earlier submissions by reference; the versions of one trade
+    executions              the execution reports that a recurring ExecID may mean
     own_references          a party's own reference for a trade
     short_references        resolves short aliases of long references
     withdrawal_copies       the references of the cancellations with which copies of replacements begin
@@ -27,9 +28,11 @@ Trades:
     earlier_fund_messages   earlier messages that already cover a fund
     trade_results           a trade's results, and the one that gives its current state
     agreed_trades, drafts   the agreed records, and the firms' pending changes to them
+    trade_names             the reference by which a text cites an agreed trade
     cancelled_trades        a cancelled trade's last statements
 
 After a restore:
+    catch_ups               the relationships whose past the node is still matching
     after_restore           which deliveries a restored node repeats
     client_starts           the ledger position at which each client was added
     generations             UTIs and instruction references after the ledger was rebuilt

@@ -5,6 +5,7 @@ node's last block of an earlier day.
 """
 
 import sqlite3
+from typing import NamedTuple
 
 from node.core.ledger.host_epoch import EPOCH_SPAN
 from node.core.store import attempt_table, delivery_table
@@ -12,6 +13,18 @@ from node.core.store.store import drop_setting, fetch_all, read_setting, save_se
 from node.pipeline.history.client_starts import drop_earlier_copies
 
 _LAST_DELIVERY = "told before"  # setting: the last delivery known to be made before the restore
+_REVIEW = "queue review"  # a setting
+
+
+class QueueReviewState(NamedTuple):
+    """The deliveries still to review: after one number, up to another.
+
+    outage: the ledger position from which the former host was silent.
+    """
+
+    after: int
+    upto: int
+    outage: int
 
 
 def mark_delivered_so_far(connection: sqlite3.Connection) -> None:
@@ -43,6 +56,32 @@ def release_unconfirmed_deliveries(connection: sqlite3.Connection) -> None:
     drop_earlier_copies(connection, after)
     delivery_table.release_restored(connection, after)
     drop_setting(connection, _LAST_DELIVERY)
+
+
+def read_review(connection: sqlite3.Connection) -> QueueReviewState | None:
+    """Return how far the review of the queues to custodians has come; None if there is none."""
+    text = read_setting(connection, _REVIEW)
+    return None if text is None else QueueReviewState(*map(int, text.split()))
+
+
+def is_review_open(connection: sqlite3.Connection) -> bool:
+    """Return whether a restore has left messages to custodians that are not yet reviewed."""
+    return read_review(connection) is not None
+
+
+def save_review(connection: sqlite3.Connection, state: QueueReviewState | None) -> None:
+    """Record the review's progress, in the transaction of a portion. None: it is over."""
+    if state is None:
+        drop_setting(connection, _REVIEW)
+    else:
+        save_setting(connection, _REVIEW, " ".join(map(str, state)))
+
+
+def rewind_repeated(connection: sqlite3.Connection) -> None:
+    """Lower the mark of possible duplicates after deliveries were deleted: the next reuse their numbers."""
+    last = delivery_table.last_number(connection)
+    if int(read_setting(connection, delivery_table.REPEATED_UPTO) or 0) > last:
+        save_setting(connection, delivery_table.REPEATED_UPTO, str(last))
 
 
 def mark_repeated_so_far(connection: sqlite3.Connection) -> None:

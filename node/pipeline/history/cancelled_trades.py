@@ -3,6 +3,7 @@
 import sqlite3
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from canonical.amounts import total
@@ -11,6 +12,7 @@ from canonical.message import AllocationInstruction, Cancellation, ExecutionNoti
 from canonical.result import Result, Source, TradeStatus
 from canonical.trade import Allocation, FundFigures
 from node.core.store import decrypted_table
+from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.own_references import find_accepted
 from node.pipeline.history.trade_results import iter_results
 
@@ -31,6 +33,15 @@ class PastStatement(NamedTuple):
             if isinstance(self.message, AllocationInstruction)
             else self.message.funds
         )
+
+
+def name_joined_messages(connection: sqlite3.Connection, result: Result) -> Result:
+    """Give the end of a trade that has joined another its last messages, which the result does not answer."""
+    agreed = load_last_revision(connection, result.trade, result.position) if result.joined else None
+    if agreed is None:
+        return result
+    sources = tuple(dict.fromkeys(source for part in agreed.parts for source in part.sources))
+    return replace(result, block=replace(result.block, sources=sources))
 
 
 def list_last_statements(connection: sqlite3.Connection, last: Result) -> tuple[PastStatement, ...]:

@@ -22,6 +22,11 @@ def record_client_starts(connection: sqlite3.Connection, names: Iterable[str]) -
     save_setting(connection, CLIENT_STARTS, json.dumps(starts, sort_keys=True))
 
 
+def find_client_start(connection: sqlite3.Connection, client: str) -> int:
+    """Return the position of the first entry that a client can have got a copy of."""
+    return int(json.loads(read_setting(connection, CLIENT_STARTS) or "{}").get(client, 0))
+
+
 def drop_earlier_copies(connection: sqlite3.Connection, after: int) -> None:
     """Delete the replayed copies after a delivery number that are older than their client."""
     for client, position in json.loads(read_setting(connection, CLIENT_STARTS) or "{}").items():

@@ -23,7 +23,7 @@ def list_drafts(connection: sqlite3.Connection, *sides: str | None) -> list[Draf
     view = open_state(connection)
     for name in filter(None, sides):
         if isinstance(change := view(change_key(name)), Change):
-            return read_drafts(view, name) if _has_drafts(connection, name) else [read_next_request(change)]
+            return read_drafts(view, name) if has_drafts(connection, name) else [read_next_request(change)]
     return []
 
 
@@ -34,11 +34,12 @@ def find_draft(connection: sqlite3.Connection, side: Half, author: Role) -> Draf
 
 def read_change_state(connection: sqlite3.Connection, trade: str) -> ChangeState | None:
     """Return the state of a trade's drafts; None if it has none, or only its results tell."""
-    drafts = list_drafts(connection, trade) if _has_drafts(connection, trade) else []
+    drafts = list_drafts(connection, trade) if has_drafts(connection, trade) else []
     return next(
         (ChangeState(by=one.by, cancels=one.cancels, differences=one.differences) for one in drafts), None
     )
 
 
-def _has_drafts(connection: sqlite3.Connection, trade: str) -> bool:
+def has_drafts(connection: sqlite3.Connection, trade: str) -> bool:
+    """Return whether a trade's last result is of a version that lets a pending request be changed."""
     return has_feature(find_last_version(connection, trade), Feature.DRAFTS)

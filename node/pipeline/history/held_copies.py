@@ -91,8 +91,12 @@ class CopyRecords:
 
 def generate_name(copy: HeldCopy, cause: Message) -> str:
     """Make up the reference of a version for which the counterparty has sent no message of its own."""
-    unique = digest(cause.model_copy(update={"replaces": copy.name}))
-    return f"{copy.origin[:_ORIGIN_CHARACTERS]}+{unique[:8]}"
+    return generate_reference(copy.origin, cause.model_copy(update={"replaces": copy.name}))
+
+
+def generate_reference(origin: str, content: Message) -> str:
+    """Make up a reference that begins like `origin`, and is unique to some content."""
+    return f"{origin[:_ORIGIN_CHARACTERS]}+{digest(content)[:8]}"
 
 
 def is_generated(reference: str) -> bool:

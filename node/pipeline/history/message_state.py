@@ -44,8 +44,10 @@ class MessageState(StrEnum):
 ABANDONED = "abandoned messages"  # a setting: see `note_abandoned`
 NAMED_MAX = 20  # messages
 LOOKED_THROUGH_MAX = 10_000  # of the last messages of all clients
+CORRECTED_PREFIX = "corrected:"  # of the origin of a user's correction
 _FILE = re.compile(
-    r"(?P<name>.*):[0-9]+\.[0-9]+:[0-9a-f]{64}|list:[0-9a-f]{16}:[0-9a-f]{64}:[0-9]+:[^:]*:(?P<list>.*)",
+    r"(?:corrected:)?(?P<name>.*):[0-9]+\.[0-9]+:[0-9a-f]{64}"
+    r"|list:[0-9a-f]{16}:[0-9a-f]{64}:[0-9]+:[^:]*:(?P<list>.*)",
     re.DOTALL,
 )
 WHOLE = "@whole"  # echo key: the source of the message that this one is a part of
@@ -497,7 +499,7 @@ def move_to_resent_arrivals(connection: sqlite3.Connection, since: int) -> None:
     A message names only its first arrival. If it came again on a later day, it is that day's too.
     """
     query = """UPDATE submission SET raw = resent.later FROM (
-        SELECT day_raw.raw AS first, MIN(raw.id) AS later FROM raw JOIN day_raw USING (client, digest)
+        SELECT day_raw.raw AS first, MIN(raw.id) AS later FROM raw CROSS JOIN day_raw USING (client, digest)
         WHERE raw.id > (SELECT MIN(raw) FROM day_raw) AND received >= ? AND state <> 'stored' AND digest <> ?
         GROUP BY day_raw.raw) AS resent WHERE submission.raw = resent.first"""
     connection.execute(declare(query, "submission raw"), (since, raw_table.NOTHING))

@@ -18,6 +18,7 @@ from canonical.submission import Submission
 from node.core.store import decrypted_table, outcome_table
 
 _GENERATED: Final = re.compile(r"P[A-Z2-7]{13}[A-Z0-9]{2}")  # see node.workflow.trade_actions.offers
+_DATED: Final = re.compile(r"-\d{8}(-\d+)?$")  # see node.pipeline.inbound.steps.execution_ids
 _OWN: Final = "@own_references"  # echo key: the sender's references by the generated ones, as JSON
 
 
@@ -27,11 +28,11 @@ def is_generated(reference: str) -> bool:
 
 
 def echo_own_references(sent: Submission, submitted: Submission) -> dict[str, str]:
-    """Return the echo of a message whose own or cited reference has become a generated one."""
+    """Return the echo of a message whose own or cited reference has become a generated or a dated one."""
     found = {
         name: own
         for field in ("reference", "cancels")
-        if is_generated(name := getattr(submitted.messages[0], field, ""))
+        if (is_generated(name := getattr(submitted.messages[0], field, "")) or _DATED.search(name))
         and (own := getattr(sent.messages[0], field, name)) != name
     }
     return {_OWN: json.dumps(found)} if found else {}

@@ -51,10 +51,7 @@ def compare_trades(stopped: TradeOutline, later: TradeOutline) -> Likeness:
     if stopped.quantity == later.quantity:
         return Likeness.POSSIBLY
     # One fund of the block may have been sent alone.
-    shares = {(fund.code, fund.quantity) for fund in stopped.funds}
-    if any((fund.code, fund.quantity) in shares for fund in later.funds):
-        return Likeness.POSSIBLY
-    return Likeness.OTHER
+    return Likeness.POSSIBLY if _shares_fund(stopped, later) else Likeness.OTHER
 
 
 def may_be_among(stopped: TradeOutline, later: Iterable[TradeOutline]) -> bool:
@@ -64,6 +61,35 @@ def may_be_among(stopped: TradeOutline, later: Iterable[TradeOutline]) -> bool:
         return False
     joined = replace(pieces[0], quantity=add_up(piece.quantity for piece in pieces), funds=())
     return any(compare_trades(stopped, outline) is not Likeness.OTHER for outline in (*pieces, joined))
+
+
+def may_repeat(booked: TradeOutline, later: TradeOutline) -> bool:
+    """Return whether a new trade may be one that is booked, if its sender does not know of that.
+
+    booked: as it was corrected, or as it was rejected, and then without its unreadable values.
+    """
+    if is_other_order(booked.orders, later.orders) or not _has_common_kind(booked, later):
+        return False
+    if not _has_same_deal(booked, later) or count_unknown(booked) > UNKNOWN_MAX:
+        return False
+    # A block is split equally, and sent fund by fund.
+    if len(booked.funds) == len(later.funds) == 1 and booked.funds[0].code != later.funds[0].code:
+        return False
+    # The sender may have corrected the price as well.
+    if booked.deal == later.deal and booked.quantity == later.quantity:
+        return True
+    is_same_order, is_same_price = has_common_order(booked, later), _has_same_price(booked, later)
+    # It may come again in pieces of any size.
+    if is_same_order and booked.price and is_same_price:
+        return True
+    # Equal lots are common, so they need the same order or price.
+    is_equal_lot = _agree(booked.quantity, later.quantity) or _shares_fund(booked, later)
+    return is_equal_lot and (is_same_order or is_same_price)
+
+
+def has_common_order(one: TradeOutline, other: TradeOutline) -> bool:
+    """Return whether two messages name the same order."""
+    return not set(one.orders).isdisjoint(other.orders)
 
 
 def has_same_name(stopped: TradeOutline, later: TradeOutline) -> bool:
@@ -128,6 +154,11 @@ def is_unbalanced(outline: TradeOutline) -> bool:
     return add_up(fund.quantity for fund in outline.funds) not in (None, outline.quantity)
 
 
+def _shares_fund(one: TradeOutline, other: TradeOutline) -> bool:
+    shares = {(fund.code, fund.quantity) for fund in one.funds}
+    return any((fund.code, fund.quantity) in shares for fund in other.funds)
+
+
 def _is_piece(stopped: TradeOutline, later: TradeOutline) -> bool:
     """Return whether a later block lacks some of the funds, and has not given their quantity to others."""
     return 0 < len(later.funds) < len(stopped.funds) and later.quantity != stopped.quantity
@@ -145,7 +176,7 @@ def _may_be_equal_lot(stopped: TradeOutline, later: TradeOutline) -> bool:
         _add_amounts(stopped, "net"), _add_amounts(later, "net")
     ):
         return True
-    has_same_order = not set(stopped.orders).isdisjoint(later.orders)
+    has_same_order = has_common_order(stopped, later)
     # Equal lots are traded at several prices. The amounts tell the price; without any, the order must do.
     if not stopped.price:
         amounts = ((_add_amounts(stopped, name), _add_amounts(later, name)) for name in ("gross", "net"))

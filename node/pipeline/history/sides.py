@@ -11,6 +11,7 @@ from canonical.contracts import RECORDS
 from canonical.contracts.facade import (
     Change,
     Half,
+    History,
     Index,
     Line,
     Lines,
@@ -63,6 +64,12 @@ def list_side_ids(connection: sqlite3.Connection, name: str) -> list[str]:
     return [name, *(other for (other,) in rows if other)]
 
 
+def is_side_agreed(connection: sqlite3.Connection, name: str) -> bool:
+    """Return whether a side's trade is agreed, without parsing its statements."""
+    query = "SELECT 1 FROM state WHERE key = ? AND value ->> '$.agreed'"
+    return bool(connection.execute(declare(query, "state", text=1), (half_key(name),)).fetchall())
+
+
 def has_history(connection: sqlite3.Connection, side: Half) -> bool:
     """Return whether the matching keeps a side's statements as they came beside those that apply."""
     return _record(connection, history_key(side.id)) is not None
@@ -94,6 +101,19 @@ def is_replaceable(connection: sqlite3.Connection, record: MessageRecord) -> boo
     return record.source in map(Source.model_validate, sources)
 
 
+def is_superseded(view: View, record: MessageRecord) -> bool:
+    """Return whether a message stands for its author's consent to an amendment, in some state."""
+    return record.source in read_superseded(view, record.half)
+
+
+def read_superseded(view: View, side: str) -> tuple[Source, ...]:
+    """Read the messages of a side, about its block or single funds, that stand for its consent."""
+    history = view(history_key(side))
+    if not isinstance(history, History) or (superseded := history.superseded) is None:
+        return ()
+    return (*superseded.messages, *(one.source for one in superseded.parts))
+
+
 def _load_superseded(connection: sqlite3.Connection, side: str) -> dict[str, Any]:
     return json.loads(_record(connection, history_key(side)) or "{}").get("superseded") or {}
 
@@ -115,11 +135,16 @@ def find_linked_sides(
     connection: sqlite3.Connection, between: str, kind: LinkKind, value: str
 ) -> Iterator[Half]:
     """Yield a relationship's trade sides that carry this order or block link, oldest first."""
-    kept = _record(connection, link_key(between, link_text(kind, value)))
-    for card in Index.model_validate_json(kept).cards if kept is not None else ():
-        found = load_side(connection, half_of(card))
+    for name in list_linked_ids(connection, between, kind, value):
+        found = load_side(connection, name)
         if found is not None:
             yield found
+
+
+def list_linked_ids(connection: sqlite3.Connection, between: str, kind: LinkKind, value: str) -> list[str]:
+    """List the ids of the sides that `find_linked_sides` yields, without reading them."""
+    kept = _record(connection, link_key(between, link_text(kind, value)))
+    return [half_of(card) for card in Index.model_validate_json(kept).cards] if kept is not None else []
 
 
 def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice) -> Iterator[Half]:

@@ -6,7 +6,7 @@ echo, so they are replicated, archived and destroyed with the message.
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from decimal import Decimal, InvalidOperation
 from typing import Any, Final
@@ -14,8 +14,11 @@ from typing import Any, Final
 from pydantic import TypeAdapter
 
 from canonical.amounts import total
+from canonical.calculation.arithmetic import gross_of
+from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import LinkKind
 from canonical.message import Message
+from canonical.rules.rounding import Mode
 
 OUTLINES: Final = "@outlines"
 """The echo key of a rejected message's outlines. Releases before 0.9.0 stored none."""
@@ -48,6 +51,7 @@ class TradeOutline:
     since another value may be the wrong one. is_part: it states one fund of a block that may have more.
     cells: a digest of a table's rows that have no reference, by which their copy in another file is known.
     rejected_values: the texts that were rejected, such as a mistyped ISIN or an unknown fund code.
+    currency, factor: only for showing its value. Releases before 0.10.0 stored neither.
     """
 
     names: tuple[str, ...] = ()
@@ -67,6 +71,15 @@ class TradeOutline:
     is_part: bool = False
     cells: str = ""
     rejected_values: tuple[str, ...] = ()
+    currency: str = field(default="", compare=False)
+    factor: Decimal | None = field(default=None, compare=False)
+
+    @property
+    def value(self) -> Decimal | None:
+        """Quantity times price, with a bond's factor, if they and the currency are known."""
+        if not self.quantity or not self.price or self.currency not in MINOR_UNITS:
+            return None
+        return gross_of(self.quantity * (self.factor or 1), self.price, MINOR_UNITS[self.currency], Mode.DOWN)
 
     @property
     def deal(self) -> tuple[str, str, str, str]:
@@ -111,6 +124,7 @@ def read_outline(sender: str, documents: Sequence[Mapping[str, Any]]) -> TradeOu
         for link in links
         if link.get("kind") in _ORDERS and _read_text(link, "value")
     )
+    priced = (first.get("block"), *(line for one in documents for line in list_entries(one, "funds")))
     return TradeOutline(
         names=_list_distinct(_read_text(document, "reference") for document in documents),
         kinds=_list_distinct(_read_text(document, "kind") for document in documents),
@@ -124,6 +138,8 @@ def read_outline(sender: str, documents: Sequence[Mapping[str, Any]]) -> TradeOu
         funds=funds,
         orders=_list_distinct(orders),
         answers=_read_text(first, "answers"),
+        currency=next(filter(None, (_read_text(one, "price", "currency") for one in priced)), ""),
+        factor=_read_number(first, "terms", "bond", "factor"),
     )
 
 

@@ -29,7 +29,6 @@ def index_withdrawals(
     connection: sqlite3.Connection, position: int, parties: tuple[str, str], copied: Iterable[Message]
 ) -> None:
     """Index the references of the cancellations that copies may begin with. parties: sender and recipient."""
-    sender, recipient = parties
     names = dict.fromkeys(
         name
         for one in copied
@@ -37,6 +36,14 @@ def index_withdrawals(
         # The second is "@copy" in the first of the mappings that write the copy, as in setr.029.replaced.
         for name in (name_dropped_funds(one.reference, one.replaces), f"{digest(one)[:ID_CHARACTERS]}-0")
     )
+    index_made_up(connection, position, parties, names)
+
+
+def index_made_up(
+    connection: sqlite3.Connection, position: int, parties: tuple[str, str], names: Iterable[str]
+) -> None:
+    """Index the references of cancellations that the counterparty has not sent."""
+    sender, recipient = parties
     rows = [
         (name, position, sender, WITHDRAWAL_COPY, recipient, lookup_digest(name, PARTS_MAX)) for name in names
     ]

@@ -34,6 +34,7 @@ Messages that have stopped:
     unknown_codes                     messages that wait for an unknown fund or security
     failed_messages                   sets aside those that raise an exception, and reads stopped ones again
     restated_deals                    what the firm has stated since, which a second reading could double
+    corrected_trades                  stops a system's possible repeat of a trade that a user has corrected
 
 Each of these questions has one mechanism. Extend it, and add no second one.
 

@@ -11,6 +11,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import EntryKind
 from node.core.store.decrypted_table import last_provider
 from node.core.store.store import fetch_all
+from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.ssis.ssi import has_ssis
 
 
@@ -18,6 +19,9 @@ def awaits_grant(
     connection: sqlite3.Connection, lei: str, *, sp: str, network_state: NetworkState, secrets: DaySecrets
 ) -> bool:
     """Return whether a firm's messages must wait at node `sp`. Writer thread only."""
+    # Its messages would be read against trades as they once were.
+    if any(lei in one.sides for one in list_catch_ups(connection)):
+        return True
     # A firm that already trades through this node is never stopped for the sake of one relationship.
     if last_provider(connection, lei) == sp or not secrets.acts_for(lei):
         return False

@@ -37,7 +37,7 @@ from node.pipeline.history.message_state import is_processed
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_replies import reject_part
-from node.pipeline.tables.answered_file import split_answers
+from node.pipeline.tables.answered_file import read_answers
 
 INTERNAL_ERROR: Final = Problem(
     field="message",
@@ -161,7 +161,7 @@ def find_first_receipts(
     """
     found = dict[int, int]()
     for one in arrivals:
-        original = split_answers(one.raw)[0].original
+        original = read_answers(one.raw).original
         first = raw_table.find(connection, one.client, original) if original else None
         if first is not None or one.id in again:
             found[one.id] = raw_table.read_sender(connection, first or one.id)[1]

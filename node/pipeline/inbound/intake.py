@@ -135,8 +135,10 @@ class MessageIntake:
                 await asyncio.to_thread(receive_blotter, self._store.path.parent, client.settings, arrival)
                 return
             arrival = replace(arrival, raw=f"{arrival.origin}\n".encode())  # its rows stay out of the store
-        if isinstance(client, TableClient) and arrival.problem is None:
-            answers = extract_values(self._store.read(partial(load_answers, client=client)))
+        if arrival.problem is None:
+            answers = dict[str, str]()
+            if isinstance(client, TableClient):
+                answers = extract_values(self._store.read(partial(load_answers, client=client)))
             arrival = replace(arrival, raw=attach_answers(FileAnswers(answers=answers), arrival.raw))
         digest = hashlib.sha256(arrival.raw).hexdigest()
         now = epoch_microseconds()

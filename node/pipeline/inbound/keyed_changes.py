@@ -328,12 +328,7 @@ class _KeyedChanges:
                 yield block, rows
 
     def _check_block(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> None:
-        if (
-            block
-            and block.trade
-            and rows
-            and self._sent.find_agreed_reference(block.trade) != block.trade.reference
-        ):
+        if block and block.trade and rows and self._sent.must_await_consent(block.trade):
             raise BlockError("awaits_consent")
         if block and any(one.key not in self._rows for one in rows) and not block.is_as_sent():
             raise BlockError("block_changed")

@@ -9,6 +9,7 @@ from functools import partial
 from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
+from canonical.submission import Submission
 from node.core.store import raw_table
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.part_table import drop_arrival, find_held, is_held
@@ -35,10 +36,10 @@ from node.pipeline.history.message_state import (
     MessageState,
     find_processed_sources,
     is_processed,
-    record_message,
 )
 from node.pipeline.history.own_references import echo_own_references
 from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.inbound.corrected_trades import CorrectedTrades
 from node.pipeline.inbound.failed_messages import (
     SUPERSEDED,
     FailedMessage,
@@ -50,7 +51,7 @@ from node.pipeline.inbound.failed_messages import (
     take_retries,
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
-from node.pipeline.inbound.item_records import record_item, record_reply
+from node.pipeline.inbound.item_records import record_item, record_reply, record_report
 from node.pipeline.inbound.keyed_changes import apply_keyed_rows, resolve_citation
 from node.pipeline.inbound.long_arrivals import SliceCursor
 from node.pipeline.inbound.multipart import ANSWERED, HELD
@@ -69,7 +70,7 @@ from node.pipeline.inbound.steps.counterparty import (
 from node.pipeline.inbound.steps.earlier_formats import record_open_order
 from node.pipeline.inbound.steps.late_reports import record_fill
 from node.pipeline.inbound.steps.link_changes import address_cancellation
-from node.pipeline.inbound.steps.reuploads import may_reuse_reference
+from node.pipeline.inbound.steps.reuploads import may_be_renamed
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
@@ -78,14 +79,13 @@ from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
 from node.pipeline.inbound.unknown_codes.supersession import list_corrected_rejections, retarget_assembled
 from node.pipeline.inbound.working_orders import OrderTotalPublisher
-from node.pipeline.outbound.client_rejects import record_client_reject
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
-from node.pipeline.settlement.network_reports import apply_report
 from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.ssis.ssi_market import note_uncovered_markets
 from node.pipeline.statements.statement_processor import StatementProcessor
+from node.pipeline.tables.answered_file import read_answers
 from node.pipeline.tables.keyed_rows import KEYED_ROWS
 from node.pipeline.trade_notes.delayed_messages import note_delay
 
@@ -116,6 +116,7 @@ class MessageProcessor:
         self._gathering = PartAssembler(parser, self._record_part)
         self._resends = ResendDetector(parser, self._gathering)
         self.gate = WaitingGate(parser, clients, deliveries, self._gathering)
+        self._corrected = CorrectedTrades()
         self._statements = StatementProcessor(parser, deliveries)
         self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
         self._known: dict[int, set[str]] = {}  # of the batch: see find_processed_sources
@@ -130,7 +131,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
-        with closing(self._gathering):
+        with closing(self._gathering), closing(self._corrected):
             read = [(raw, keep_stored_sources(connection, raw, items)) for raw, items in read]
             ids = [raw.id for raw, _ in read]
             self._known = find_processed_sources(connection, ids)
@@ -163,7 +164,7 @@ class MessageProcessor:
     ) -> None:
         """Store the next messages of a long arrival, which stays unread until its last one."""
         [(raw, _)], new = read, list[tuple[int, ReadItem]]()
-        with closing(self._gathering):
+        with closing(self._gathering), closing(self._corrected):
             self._known, self._retried = cursor.known, {}
             self._delayed = find_first_receipts(connection, [raw], ())
             self._statements.begin_batch()
@@ -212,7 +213,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Process those waiting messages of some arrivals that can go on now, or are overdue."""
-        with closing(self._gathering):
+        with closing(self._gathering), closing(self._corrected):
             self._known, self._retried = {}, {}
             self._resumed = {raw.id for raw, _ in read}
             self._delayed = find_first_receipts(connection, (raw for raw, _ in read), self._resumed)
@@ -255,7 +256,7 @@ class MessageProcessor:
     def process_overdue_parts(self, connection: sqlite3.Connection, ahead: float = 0) -> bool:
         """Assemble or send reminders for parts overdue in `ahead` seconds; return whether any were."""
         found, now = False, epoch_microseconds() + round(ahead * 1_000_000)
-        with closing(self._gathering):
+        with closing(self._gathering), closing(self._corrected):
             for client, outcomes in self._gathering.process_overdue(
                 connection, self._clients, now, self._resends.repeat_held
             ):
@@ -283,12 +284,11 @@ class MessageProcessor:
         wanted = self._retried[raw.id]
         if wanted is None:
             return list(enumerate(items))
-        found = [(n, item) for n, item in enumerate(items) if item.source in wanted]
         errors = [item.error for item in items if isinstance(item, FailedMessage) and item.is_whole]
         if errors:  # the others in it must not be processed again with the next retry
             client = self._clients[raw.client]
             return [(0, build_unparsed_failure(client, source, errors[0])) for source in sorted(wanted)]
-        return found
+        return [(n, item) for n, item in enumerate(items) if item.source in wanted]
 
     def _review(
         self,
@@ -336,7 +336,11 @@ class MessageProcessor:
                 # Its own id: the retry may end in another rejection.
                 answer = item.reply.answer.model_copy(update={"id": f"{item.source[:32]}-error-refused"})
                 return self.process_item(connection, raw, number, replace(item.reply, answer=answer))
-            case UnchangedSubmission() if raw.id in self._delayed or not self._accepts():
+            case UnchangedSubmission() if (
+                raw.id in self._delayed
+                or not self._accepts()
+                or self._corrected.may_concern(connection, client.name, item.plaintext)
+            ):
                 return self.process_item(connection, raw, number, item.parse())
             case UnchangedSubmission():
                 queue_submission(connection, item.plaintext, item.sender, *item.parties)
@@ -362,12 +366,7 @@ class MessageProcessor:
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)
             case ParsedNetworkReport() | ParsedClientReject():
-                if isinstance(item, ParsedClientReject):
-                    record_client_reject(connection, self._deliveries, client, raw.id, item)
-                else:
-                    apply_report(connection, self._deliveries, client, item)
-                state = MessageState.RECORDED
-                record_message(connection, item.source, raw.client, state, mapping="", echo={}, raw=raw.id)
+                record_report(connection, self._deliveries, client, raw, item)
             case NegativeStatus():
                 ObjectionPublisher(connection, self._parser(), client).take_status(item)
             case OpenOrder():
@@ -429,16 +428,32 @@ class MessageProcessor:
                 return self.process_item(connection, raw, 0, meant)
             case Problem():
                 return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
+        return self._queue_rewritten(connection, raw, client, ready, meant)
+
+    def _queue_rewritten(
+        self,
+        connection: sqlite3.Connection,
+        raw: StoredArrival,
+        client: Client,
+        ready: ParsedSubmission,
+        meant: Submission,
+    ) -> str:
+        """Queue a submission as its rewrites have left it, unless it is too large or a possible repeat."""
+        # The user who corrects a message has been asked whether it repeats another.
+        if (head := read_answers(raw.raw)).corrections:
+            ready = replace(ready, echo=ready.echo | self._corrected.note(meant, head))
+        elif problem := self._corrected.check(connection, client.name, meant):
+            return self.process_item(connection, raw, 0, reject_valid_message(client, ready, problem))
         if meant is ready.submission:
             return self._queue(connection, raw, ready)
         rewritten = ready.saying(meant)
         if problem := rewritten.check_size():  # each fund has gained its SSI
             return self.process_item(connection, raw, 0, reject_valid_message(client, ready, problem))
         for old in list_corrected_rejections(connection, client, ready, raw.raw):
-            record(old)
+            self.gate.record_ended(connection, client, old, raw.id, ready.name, {})
         record_dropped_link(connection, client, raw.id, ready, meant)
         note_uncovered_markets(connection, self._parser().directory.securities, meant)
-        own = echo_own_references(ready.submission, meant) if may_reuse_reference(client, ready.name) else {}
+        own = echo_own_references(ready.submission, meant) if may_be_renamed(client, ready.name) else {}
         return self._queue(connection, raw, replace(rewritten, echo=ready.echo | own))
 
     def _queue(self, connection: sqlite3.Connection, raw: StoredArrival, ready: ParsedSubmission) -> str:

@@ -52,6 +52,8 @@ from node.pipeline.inbound.multipart import digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_reply
+from node.pipeline.inbound.steps.cumulative_reports import is_correction
+from node.pipeline.inbound.steps.execution_ids import name_execution
 from node.pipeline.inbound.steps.link_changes import is_unnumbered
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED
@@ -119,7 +121,7 @@ class ResendDetector:
                 return State.HELD_PART, None
             if held and not is_waiting:
                 return State.UNKNOWN, None  # it continues a message whose first fragment is new
-        names = [sent.reference]
+        names = [_name_report(connection, client, item) or sent.reference]
         if isinstance(item, ParsedSubmission) and (
             IDENTITY in item.echo or item.submission.messages[0].replaces == sent.reference
         ):
@@ -258,6 +260,13 @@ class ResendDetector:
         yield PartOutcome(held[-1].raw, held[-1].item, _repeat(name, source, echo, found))
 
 
+def _name_report(connection: sqlite3.Connection, client: Client, item: SentItem) -> str | None:
+    """Return the reference under which an execution report is submitted; None for any other message."""
+    if isinstance(item, ParsedSubmission) and client.is_cumulative(item.name):
+        return name_execution(connection, item.submission.messages[0], item.echo)
+    return None
+
+
 def _is_judged_by_row(connection: sqlite3.Connection, client: Client, item: SentItem) -> bool:
     """Tell whether a message is keyed rows, which a later version of their block need not have replaced.
 
@@ -288,7 +297,7 @@ def _is_plain(item: SentItem) -> bool:
     """Return whether a message is whole and names no other. Indexing the outbox for these would be slow."""
     if isinstance(item, ParsedSubmission):
         first = item.submission.messages[0]
-        return not first.replaces and not isinstance(first, Cancellation)
+        return not is_correction(first, item.echo) and not isinstance(first, Cancellation)
     return isinstance(item, UnchangedSubmission)
 
 

@@ -17,7 +17,7 @@ from node.core.store import decrypted_table, outbox_table, raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, outline_messages
-from node.pipeline.tables.answered_file import split_answers
+from node.pipeline.tables.answered_file import read_answers
 from node.pipeline.tables.trade_figures import TradeFigures
 
 _LEDGER_LAG: Final = 86_400 * 1_000_000  # the ledger's clock stands still while most members are silent
@@ -57,13 +57,16 @@ class LaterDeals:
         self, raw: int, like: TradeOutline, but: Container[str] = ()
     ) -> Iterator[Submission]:
         """Yield the submissions about a deal since an arrival. but: the sources to leave out."""
-        isin = like.isin
-        if isin not in self._by_isin:
-            self._by_isin[isin] = [SUBMISSION.validate_json(one) for one in self._texts if isin in one]
-        for sent in (one for one in self._by_isin[isin] if one.source not in but):
+        for sent in (one for one in self.list_recent(like.isin) if one.source not in but):
             stated = read_deal(self._lei, sent.messages)
             if stated is not None and stated.deal == like.deal and self._may_be_later(sent, raw):
                 yield sent
+
+    def list_recent(self, isin: str) -> list[Submission]:
+        """List the submissions about a security, from a day before the first arrival on."""
+        if isin not in self._by_isin:
+            self._by_isin[isin] = [SUBMISSION.validate_json(one) for one in self._texts if isin in one]
+        return self._by_isin[isin]
 
     def _is_recent(self, position: int) -> bool:
         return all(
@@ -86,7 +89,7 @@ class LaterDeals:
         if arrival is None:
             return True
         client, _, _, content = raw_table.read_receipt(self._connection, arrival)
-        original = split_answers(content)[0].original
+        original = read_answers(content).original
         # Two trades of one file are two trades, even if one has gone on after an answer.
         if raw in (arrival, original and raw_table.find(self._connection, client, original)):
             return False

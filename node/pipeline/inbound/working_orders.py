@@ -54,7 +54,7 @@ class OrderTotalPublisher:
         if isinstance(report, Cancellation) or is_correction(report, ready.echo):
             with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
                 for day, dated in self._iter_dated(ready.name, report, ready.echo):
-                    if find_changed_notice(self._connection, dated) is None:
+                    if find_changed_notice(self._connection, dated, ready.echo) is None:
                         self._publish(day, dated, ready.echo, is_change=True)
 
     def take_fill(self, fill: OpenOrder) -> None:

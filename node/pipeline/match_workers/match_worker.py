@@ -9,6 +9,7 @@ import structlog
 
 from adapters.clock import epoch_microseconds
 from adapters.errors import YakujoError
+from canonical.contracts.facade import clear_part_caches
 from node.consortium.encryption.cipher import DaySecret, EncryptionError, decrypt_entry
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import to_local_time
@@ -81,6 +82,7 @@ class MatchWorker:
         if not lot.entries:
             self._records.forget()
             self._secrets.clear()
+            clear_part_caches()
             self._before = (0, ())
             return NOTHING
         with self._connection.transaction(*self._before) as written:

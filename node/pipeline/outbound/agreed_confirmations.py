@@ -106,6 +106,10 @@ class ConfirmationPlan:
             self._confirm(agreed, own, earlier, is_generated=not reference)
         self.held = {one.id: self.held[one.id] for one in drafts}
 
+    def skip_references(self, other: "ConfirmationPlan") -> None:
+        """Use none of the references that the plan of another trade has sent."""
+        self._issued |= other._issued
+
     def _confirm(
         self,
         agreed: AgreedTrade,

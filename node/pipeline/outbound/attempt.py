@@ -51,14 +51,17 @@ class SendAttempt:
     @property
     def is_in_doubt(self) -> bool:
         """Whether it would be another copy, which nobody has asked for."""
-        is_approved = all(row.state is AttemptState.APPROVED for row in self.rows)
-        return bool(self.copies) and not is_approved and not self.delivery.resumes
+        if not self.copies or self.delivery.resumes:
+            return False
+        return not all(row.state is AttemptState.APPROVED for row in self.rows)
 
     @property
     def needs_person(self) -> bool:
         """Whether only a person may decide to send it."""
+        if not self.is_in_doubt:
+            return False
         limit = INSTRUCTION_COPIES_MAX if self.is_instruction else ANSWER_COPIES_MAX
-        return self.is_in_doubt and (self.copies >= limit or self._is_unmarkable_instruction())
+        return self.copies >= limit or self._is_unmarkable_instruction()
 
     @property
     def goes_alone(self) -> bool:

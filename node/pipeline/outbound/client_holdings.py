@@ -16,6 +16,7 @@ from canonical.contracts.facade import (
     OfAccount,
     Stating,
     account_key,
+    block_of,
     half_key,
     message_of,
 )
@@ -28,7 +29,9 @@ from canonical.settlement.annotations import list_parts
 from node.core.store import decrypted_table, delivery_table
 from node.pipeline.clients.client import Client
 from node.pipeline.history.by_reference import has_same_parties, pair_key
+from node.pipeline.history.client_starts import find_client_start
 from node.pipeline.history.held_copies import CopyRecords, HeldCopy
+from node.pipeline.history.sides import is_superseded, read_superseded
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.outbound.earlier_messages import (
     WithheldCheck,
@@ -149,6 +152,18 @@ class ClientHoldings:
                     return True
         return False
 
+    def had_ended(self, reference: str) -> bool:
+        """Return whether the client got copies of a message, and all of them had ended before this entry."""
+        holdings = list(self.iter_holdings(reference))
+        return bool(holdings) and not any(one.copy.funds or one.is_changed for one in holdings)
+
+    def predates_client(self, reference: str) -> bool:
+        """Return whether a message is older than the client, which has therefore got no copy of it."""
+        connection = self.records.connection
+        if not (start := find_client_start(connection, self.client.name)):
+            return False
+        return (decrypted_table.find_first_position(connection, reference, self.records.author) or 0) < start
+
     def describe(self, message: Message) -> HeldCopy:
         """Describe the copy of a message as its author sent it."""
         name, mapping = message.reference, self.client.settings.copies[message.kind]
@@ -189,6 +204,18 @@ class ClientHoldings:
             if (reference, account_key(part.account)) in holding.withdrawn
         )
         return total((holding.copy.shortfall, *quantities))
+
+    def is_agreed_as(self, holding: CopyState, kept: dict[str, tuple[str, ...]]) -> bool:
+        """Return whether some funds of a copy make up their agreed trade, so that no rebooking is due."""
+        pieces = self.load_pieces(holding.copy, kept)
+        record = self.find_record(pieces[0][0]) if pieces else None
+        side = self.view(half_key(record.half)) if record else None
+        if not isinstance(side, Half) or not side.agreed or (block := block_of(side)) is None:
+            return False
+        parts = (
+            one for form, funds in pieces for one in list_parts(form) if account_key(one.account) in funds
+        )
+        return total(one.quantity for one in parts) == Decimal(block["quantity"])
 
     def iter_restated(self, name: str) -> Iterator[Stating]:
         """Yield the forms in which a recorded version of a block's copy may have been sent."""
@@ -240,9 +267,9 @@ class ClientHoldings:
                         yield message
 
     def has_live_funds(self, reference: str) -> bool:
-        """Return whether a message still has a fund in force, or in a pending request."""
+        """Return whether a message has a fund in force, in a pending request, or in its author's consent."""
         records = (self.find_record(form) for form in self.load_messages(reference) if list_parts(form))
-        return any(record is not None and record.live for record in records)
+        return any(one is not None and (one.live or is_superseded(self.view, one)) for one in records)
 
     def is_pending(self, message: Message) -> bool:
         """Return whether a message is a request that awaits consent."""
@@ -256,7 +283,10 @@ class ClientHoldings:
         if isinstance(side, Half) and side.role is not new.author:
             side = self.view(half_key(side.other)) if side.other else None
         statements = side.statements if isinstance(side, Half) else ()
-        references = (statement.source.reference for statement in statements if statement.funds)
+        # A consent stands in place of the messages that the client holds.
+        superseded = read_superseded(self.view, side.id) if isinstance(side, Half) else ()
+        sources = (*superseded, *(statement.source for statement in statements if statement.funds))
+        references = (one.reference for one in sources if one.kind is not Kind.EXECUTION_NOTICE)
         return next((reference for reference in references if reference != new.reference), "")
 
     def find_record(self, message: Message) -> MessageRecord | None:

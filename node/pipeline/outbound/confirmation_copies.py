@@ -48,12 +48,22 @@ def load_plan(connection: sqlite3.Connection, copy_scope: DropCopyScope, result:
     ends = [result.position, *(one.position + 1 for one in revisions)]
     for agreed, end in reversed(list(zip(revisions, ends, strict=False))):
         messages = load_sources(connection, (source for part in agreed.parts for source in part.sources))
+        for joined in _list_joined(connection, result, agreed) if agreed is not revisions[-1] else ():
+            plan.skip_references(load_plan(connection, copy_scope, joined))
         plan.revise(agreed, messages, as_stated=copy_scope.at_once or agreed.is_reconstructed)
         if any(agreed.position < one < end for one in cancellations):  # its confirmations were cancelled
             plan.held = {}
     if revisions and revisions[0].position != result.position:
         plan.sent, plan.cancelled = [], []
     return plan
+
+
+def _list_joined(connection: sqlite3.Connection, result: Result, agreed: AgreedTrade) -> list[Result]:
+    """List the ends of the trades that a revision has taken in. Their confirmations were sent already."""
+    if not outcome_table.list_cancelled_at(connection, agreed.position):
+        return []
+    found = outcome_table.results_at(connection, agreed.position)
+    return [one for one in found if isinstance(one, Result) and one.joined == result.trade]
 
 
 def _start_plan(

@@ -7,6 +7,7 @@ the funds that are withdrawn. New figures replace such a copy, and whatever is s
 A request to cancel ends nothing by itself. Its funds are withdrawn with the rebooking, or with the consent.
 Likewise, a cancelled fund stays in the copy of an open block until it is rebooked, or the cancelled quantity
 is, or the last fund goes. A client would confirm a smaller block, and so agree a trade that nobody meant.
+Once a change is decided, the copies of all statements that it has ended are ended (contracts.ended_messages).
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -24,7 +25,7 @@ from canonical.message import Cancellation, Kind, Message, part_reference, whole
 from canonical.settlement.annotations import list_parts
 from node.pipeline.clients.client import Client
 from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, generate_name
-from node.pipeline.history.withdrawal_copies import index_withdrawals
+from node.pipeline.history.withdrawal_copies import index_made_up, index_withdrawals
 from node.pipeline.outbound.client_holdings import (
     NO_FUND,
     ClientHoldings,
@@ -47,12 +48,14 @@ class CopiedChange(NamedTuple):
     """What an entry does to the change that the author of its copies has requested.
 
     trade: set while the change is only a request. earlier: the messages of the earlier requests that the
-    entry continues, or puts into effect. is_paired: the recipient has sent figures of its own.
+    entry continues, or puts into effect. is_undecided: the entry decides no change; a rebooking may follow.
+    ended: made-up cancellations of the statements that have ended, and that their author has not named.
     """
 
     trade: str = ""
     earlier: tuple[Message, ...] = ()
-    is_paired: bool = True
+    is_undecided: bool = True
+    ended: tuple[Cancellation, ...] = ()
 
 
 class PlannedCopy(NamedTuple):
@@ -70,6 +73,7 @@ class CopyPlanner:
         self.held, self.client, self.records = held, held.client, held.records
         self._planned: list[PlannedCopy] = []
         self._entry: Sequence[Message] = ()
+        self._is_final = False
         self._dropped: set[tuple[str | None, str]] = set()
         self._replaced: dict[tuple[str, str], str] = {}  # by the new copy's mapping and reference
 
@@ -80,7 +84,7 @@ class CopyPlanner:
         # A third party has no request to answer, and must not unbook a trade that still stands.
         may_end = not (change.trade and self.client.settings.drop_copy)
         stated = [message for message in messages if isinstance(message, Stating)]
-        self._entry = messages
+        self._entry, self._is_final = messages, not (change.is_undecided and messages)
         self._apply_earlier(change)
         for message in messages:
             if isinstance(message, Cancellation):
@@ -93,15 +97,14 @@ class CopyPlanner:
                 self._end_dropped(message)
 
         is_complete = not change.trade or self._is_rebooked(messages, change)
-        selected = self.client.select_for_copy(messages)
+        selected = [one for one in self.client.select_for_copy(messages) if not self._is_repeated(one)]
         copies = [
             self._plan_message(message, change, may_end=may_end, is_complete=is_complete)
             for message in selected
         ]
         if may_end and is_complete:
             for holding in list(self.held.found.values()):
-                # A consent has no messages. No rebooking is awaited after it.
-                if not messages:
+                if self._is_final and not stated:
                     holding.withdraw_cancelled(self.held.like)
                 if holding.withdrawn:
                     self._end(holding, holding.outdated, stated[-1] if stated else None)
@@ -143,12 +146,38 @@ class CopyPlanner:
             yield part.model_copy(update={"replaces": None}) if is_beside else part
 
     def _apply_earlier(self, change: CopiedChange) -> None:
-        for message in change.earlier:
-            if isinstance(message, Cancellation):
-                if not self.held.was_replaced_unrecorded(message.cancels, change.earlier):
-                    self._withdraw(message, message.cancels, _get_account(message))
-            elif self.client.settings.drop_copy and not change.trade:
-                self._end_dropped(message)
+        """Withdraw the funds that earlier requests cancel or drop, and the statements that have ended."""
+        for message in (*change.earlier, *change.ended):
+            if not isinstance(message, Cancellation):
+                if self.client.settings.drop_copy and not change.trade:
+                    self._end_dropped(message)
+                continue
+            if self._is_final and self.held.predates_client(message.cancels):
+                continue
+            if self.held.was_replaced_unrecorded(message.cancels, change.earlier):
+                continue
+            holdings = self._withdraw(message, message.cancels, _get_account(message))
+            if holdings and message in change.ended:
+                parties = self.records.author, self.records.recipient
+                index_made_up(self.records.connection, self.held.position, parties, [message.reference])
+                if Kind.CANCELLATION in self.client.settings.copies and _has_unmarked(holdings):
+                    self._planned.append(self._plan_cancellation(message))
+
+    def _plan_cancellation(self, message: Cancellation) -> PlannedCopy:
+        """Plan the copy of a cancellation itself, which ends copies that cannot be marked as cancelled."""
+        account, holdings = _get_account(message), list(self.held.iter_holdings(message.cancels))
+        unmarked = [one for one in holdings if one.layout is CopyLayout.REPLACE_ONLY]
+        for holding in unmarked:
+            accounts = {account} if account else set(holding.copy.funds.get(message.cancels, ()))
+            holding.withdrawn |= {(message.cancels, one): message for one in accounts}
+            holding.advance(holding.copy.name, accounts)
+        # The last fund's cancellation ends the block's own message too.
+        is_last = bool(unmarked) and not any(one.copy.funds for one in unmarked)
+        return plan_copy(self.client, self.records, message if is_last else self._cite_fund(message))
+
+    def _is_repeated(self, message: Message) -> bool:
+        """Return whether a message cancels a statement whose copies had ended before this entry."""
+        return isinstance(message, Cancellation) and self.held.had_ended(message.cancels)
 
     def _cancel(self, message: Cancellation, *, is_due: bool, is_rebooked: bool) -> None:
         """Apply a cancellation of this entry. is_rebooked: the entry has new figures too."""
@@ -189,20 +218,23 @@ class CopyPlanner:
         self, message: Message, change: CopiedChange, *, may_end: bool, is_complete: bool
     ) -> PlannedCopy:
         if isinstance(message, Cancellation):
-            return plan_copy(self.client, self.records, self._cite_fund(message))
+            return self._plan_cancellation(message)
         if not isinstance(message, Stating):
             return plan_copy(self.client, self.records, message)
         layout = self.held.classify(message)
+        # A copy cannot be replaced once it has ended. Copies of single funds are looked at one by one.
+        if message.replaces and layout is not CopyLayout.EACH_FUND and self.held.had_ended(message.replaces):
+            message = message.model_copy(update={"replaces": None})
         if layout is CopyLayout.BLOCK:
             copied = self._replace_block(message, is_request=bool(change.trade), is_complete=is_complete)
             planned = plan_copy(self.client, self.records, copied)
         else:
-            # A firm that has only affirmed was sent the cancellation itself, and holds nothing to replace.
-            is_ended = layout is CopyLayout.REPLACE_ONLY and not change.is_paired
+            # A client that was sent the cancellation itself holds nothing to replace.
+            is_ended = layout is CopyLayout.REPLACE_ONLY and Kind.CANCELLATION in self.client.settings.copies
             # In canonical JSON, an allocation and its figures are two copies. Both replace the same message.
             key = self.client.settings.copies[message.kind], message.reference
             replaces = message.replaces or self._replaced.get(key)
-            holding = None if replaces or is_ended else self._find_outdated(message)
+            holding = None if is_ended else self._find_outdated(message, replaces)
             if holding is not None:
                 replaces = self._replaced[key] = holding.copy.name
             copied = message.model_copy(update={"replaces": replaces}) if replaces else message
@@ -220,9 +252,9 @@ class CopyPlanner:
                 self._end(other, doubled, message)
         return planned
 
-    def _find_outdated(self, new: Stating) -> CopyState | None:
+    def _find_outdated(self, new: Stating, cited: str | None) -> CopyState | None:
         """Find the copy that new figures replace for a client that gets no restated blocks."""
-        for holding in self.held.list_alike(new):
+        for holding in (one for one in self.held.list_alike(new) if cited in (None, one.copy.name)):
             # Replacing a message that keeps a fund would make the client unbook that fund.
             if holding.layout is CopyLayout.REPLACE_ONLY and holding.select_kept(holding.outdated):
                 continue
@@ -246,7 +278,8 @@ class CopyPlanner:
                     holding.advance(new.reference, ended, new)
                     return copied
         # The replaced funds leave a copy that keeps others, so the new figures become a copy of their own.
-        if any(new in holding.withdrawn.values() for holding in self._list_blocks(new)):
+        blocks = self._list_blocks(new)
+        if any(new in one.withdrawn.values() or new.replaces not in one.copy.funds for one in blocks):
             return new.model_copy(update={"replaces": None})
         return new
 
@@ -280,7 +313,9 @@ class CopyPlanner:
         """List the copies that new figures may replace or join."""
         live = [held for held in self.held.list_alike(new) if held.copy.funds and not held.copy.released_from]
         if new.replaces:
-            return [held for held in live if new.replaces in held.copy.funds]
+            # A cancelled fund may have left its block's copy before its replacement comes.
+            earlier = [held for held in self.held.iter_holdings(new.replaces) if held in live]
+            return [held for held in live if new.replaces in held.copy.funds] or earlier
         accounts = list_accounts(new)
         same_funds = [held for held in live if held.outdated.intersection(accounts)]
         if same_funds or not list_parts(new):
@@ -355,7 +390,8 @@ class CopyPlanner:
             if isinstance(by, Cancellation) and self.held.is_pending(by):
                 return
             # A rebooking may follow. A third party agrees nothing, and no break would tell it of the fund.
-            if isinstance(cause, Cancellation) and not self.client.settings.drop_copy:
+            may_wait = not (self._is_final or self.client.settings.drop_copy)
+            if may_wait and isinstance(cause, Cancellation) and not self.held.is_agreed_as(holding, kept):
                 holding.keep_cancelled(gone, self.held.sum_shortfall(holding))
                 holding.withdrawn.clear()
                 return
@@ -363,7 +399,9 @@ class CopyPlanner:
                 return
             self._planned.append(plan_copy(self.client, self.records, restate_block(pieces, name, copy.name)))
         elif shown := self._rebuild(holding):
-            if not isinstance(cause, Cancellation) or copy.released_from:
+            # The cancellation of the very message keeps its reference, also if it takes effect only now.
+            is_exact = isinstance(by, Cancellation) and (by.cancels, by.account) == (copy.name, None)
+            if not (isinstance(cause, Cancellation) or is_exact) or copy.released_from:
                 by = Cancellation(reference=name, broker=by.broker, investor=by.investor, cancels=copy.name)
             name = by.reference
             self._add(build_cancellation_copy(self.client, shown, by, [*range(len(list_parts(shown)))]), by)
@@ -422,6 +460,10 @@ def plan_copy(
     earlier = find_replaced_message(records.connection, message, records.author)
     write = partial(client.copy, message, echo, earlier, ended(earlier) if earlier else ())
     return PlannedCopy(name_copy(message), message.kind, write)
+
+
+def _has_unmarked(holdings: Sequence[CopyState]) -> bool:
+    return any(one.layout is CopyLayout.REPLACE_ONLY for one in holdings)
 
 
 def _get_account(cancellation: Cancellation) -> str | None:

@@ -50,6 +50,7 @@ from node.pipeline.outbound.rejection_fields import locate_in_native_fields
 from node.pipeline.outbound.repeated_acks import build_repetition_pattern
 from node.pipeline.outbound.requested_cancellations import list_unreported
 from node.pipeline.outbound.third_party import build_drop_copies, restrict_answer
+from node.pipeline.ssis.ssi_routing import find_receiver
 
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
 """Looks up a matching record by key, including records not yet stored."""
@@ -383,7 +384,7 @@ class DeliveryRouter:
         waited: the figures withheld from earlier copies. position: of the entry; None only writes earlier
         copies again. change: None if the messages release amounts that were withheld.
         """
-        like = (*messages, *(change.earlier if change else ()))[0]
+        like = (*messages, *((*change.earlier, *change.ended) if change else ()))[0]
         sender = next(one.lei or "" for one in (like.broker, like.investor) if one.lei != lei)
         clients = self._by_institution.get(lei, ())
         unreported: Sequence[Message] = ()
@@ -473,10 +474,12 @@ class DeliveryRouter:
 
         The list is empty if none fits, and the message is then held.
         """
-        # A new instruction goes to the custodians that hold its fund now.
+        # A new instruction goes to the one custodian that holds its fund now.
         original = instruction.cancels or instruction.releases
         if original is None:
-            return self._find_holders(connection, instruction)
+            custodians = self.list_custodians(instruction.owner.lei or "")
+            name = find_receiver(connection, [one.settings for one in custodians], instruction)
+            return [one for one in custodians if one.name == name]
         # A cancellation or release must reach the bank that has the instruction, even if the fund has moved.
         return self.find_instructed(connection, instruction, original)
 
@@ -492,7 +495,7 @@ class DeliveryRouter:
         # An earlier release recorded no recipients. Its deliveries name them, if it ran on this store.
         if not sent.recipients:
             instructed = [one for one in custodians if _was_instructed(connection, one, original)]
-            return instructed or self._find_holders(connection, instruction)
+            return instructed or self.list_holders(connection, instruction)
 
         by_name = [one for one in custodians if one.name in sent.recipients]
         # This provider sent it (the sender is empty until the record is back from the ledger), so the names
@@ -501,7 +504,7 @@ class DeliveryRouter:
         if is_own and by_name:
             return by_name
 
-        holders = self._find_holders(connection, instruction)
+        holders = self.list_holders(connection, instruction)
         sent_bics = [bic for bic in sent.recipients.values() if bic]
         by_bic = _select_by_bic(custodians, holders, sent_bics)
         # The BIC finds a client that has been renamed since.
@@ -516,9 +519,10 @@ class DeliveryRouter:
             return candidates
         return [one for one in candidates if not one.settings.bic]
 
-    def _find_holders(
+    def list_holders(
         self, connection: sqlite3.Connection, instruction: SettlementInstruction
     ) -> list[Client]:
+        """Return the custodians here that may hold an instruction's fund, whatever its SSIs say."""
         lei = instruction.owner.lei or ""
         custodians = self.list_custodians(lei)
         names = find_holders(connection, [one.settings for one in custodians], lei, instruction.account)

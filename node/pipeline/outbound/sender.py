@@ -28,6 +28,7 @@ from adapters.link import (
     DeliveryUnfinishedError,
     Link,
     PollingLink,
+    implements,
 )
 from node.core.store import attempt_table, delivery_table
 from node.core.store.attempt_table import AttemptState
@@ -155,7 +156,7 @@ class DeliverySender:
 
     async def _serve(self, client: str) -> None:
         link, pause = self._links[client], PAUSE_SECONDS_MIN
-        collects = link.collection_seconds if isinstance(link, CollectingLink) else None
+        collects = link.collection_seconds if implements(link, CollectingLink) else None
         self._unfinished.pop(client, None)  # its link may have other settings now
         queue, size = await self._open_queue(client), BATCH_MAX
         while True:
@@ -212,7 +213,7 @@ class DeliverySender:
         """Wait for the files that came while the node was stopped. One may cancel a queued instruction."""
         end = monotonic() + FIRST_POLL_SECONDS_MAX
         for name in senders:
-            while isinstance(link := self._links.get(name), PollingLink) and not link.has_polled(name):
+            while implements(link := self._links.get(name), PollingLink) and not link.has_polled(name):
                 if monotonic() > end:
                     log.warning("instructions_leave_before_files", client=name)
                     return
@@ -276,7 +277,7 @@ class DeliverySender:
     async def _hand_over(self, link: Link, progress: _Progress) -> None:
         """Give the link a batch: at once, or one by one and with OpenPGP if the client uses that."""
         deliveries = [attempt.encode() for attempt in progress.batch]
-        if isinstance(link, BatchLink) and not self.keyrings.protects_answers(deliveries[0].client):
+        if implements(link, BatchLink) and not self.keyrings.protects_answers(deliveries[0].client):
             await link.send_batch(deliveries, progress.take, partial(self._begin, progress))
             return
         checked_until = monotonic() + CHECK_SECONDS

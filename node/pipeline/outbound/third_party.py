@@ -37,6 +37,7 @@ from node.core.store import outcome_table
 from node.core.store.internal_errors import raise_error_alarm
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope, get_access_rights
+from node.pipeline.history.cancelled_trades import name_joined_messages
 from node.pipeline.history.generations import find_uti_scope
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.history.trade_results import is_reply_only
@@ -97,6 +98,7 @@ def filter_for_third_party(
     """Return the part of a final result that a third party may see; None if it is not reported."""
     if not _is_news(connection, result):
         return None
+    result = name_joined_messages(connection, result)
     return restrict_result(connection, copy_scope.funds, result) if copy_scope.funds else result
 
 
@@ -234,6 +236,7 @@ _OF_TRADE = (
     "requests",
     "deadline",
     "waiting",
+    "awaits_cancellation",
 )
 """What a result says of the trade that is no figure of a fund."""
 _OF_MESSAGE = frozenset(

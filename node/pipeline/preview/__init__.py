@@ -3,7 +3,7 @@
 models      a preview: one firm's messages, trades and instructions
 effects     collects what a dry run does, and selects what one firm may see; see also guest_deliveries
 dry_run     runs the pipeline without a ledger
-previewer   makes dry runs on the store of a running node
+previewer   makes dry runs on the store of a running node; standing_approval decides what voids an approval
 
 A preview omits what would also happen without the action. The comparison at the click covers each
 instruction's terms, accounts and parties, and its custodian's settings and mappings. The store's writer runs
@@ -13,6 +13,7 @@ one preview at a time, and nothing else meanwhile. It makes none while over 200 
   cancellation. A consent can bring missing details, so an instruction that lacks them "may be sent". Request
   and consent both show what has settled, and the agreed rest that stays uninstructed.
 - A change of an SSI includes the replacements that wait for a cancellation or consent, if it alters them.
+- The approval of standing data is compared only in that data, its cancellations and its late trades.
 - A new fund includes the firm's messages that wait for it. The counterparty's are never listed, and count
   only if they are at this provider.
 - If the counterparty's figures are withheld, the preview does not say whether new figures would match them,

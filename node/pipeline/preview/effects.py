@@ -11,6 +11,7 @@ from canonical.guest_ids import is_guest_id
 from canonical.message import Role
 from canonical.release.finding import LATE_RELEASE, Finding
 from canonical.result import AnyOutcome, Rejection, Result, TradeStatus
+from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
@@ -195,14 +196,14 @@ class EffectLog:
     def _list_instructions(
         self, lei: str, clients: Mapping[str, Client]
     ) -> Iterator[tuple[str, PreviewedInstruction]]:
-        connection, hash_custodian = self._connection, cache(_hash_custodian)
+        connection, hash_route = self._connection, cache(hash_custodian)
         for after, record in self.dispatches.values():
             stored = find_instruction(connection, record.reference) if record.row.institution == lei else None
             if stored is None:
                 continue
             if record.addressees:
                 names = [f"{one.bic} ({one.client})" if one.bic else one.client for one in record.addressees]
-                route = "".join(hash_custodian(clients[one.client]) for one in record.addressees)
+                route = "".join(hash_route(clients[one.client]) for one in record.addressees)
                 paid = difference(stored.progress.settled_amount, stored.progress.difference)
                 sent = _describe(
                     stored.instruction,
@@ -223,10 +224,14 @@ class EffectLog:
                 yield stored.trade, _describe(stored.instruction, step=step, after=after, reasons=reasons)
         for reference, owner in sorted(set(fetch_all(connection, _DUE)) - self._due):
             if owner == lei and (stored := find_instruction(connection, reference)):
-                yield stored.trade, _describe(stored.instruction, step="other_provider", after="none")
+                cancels = reference == cancellation_reference(stored.instruction.reference)
+                due = _describe(
+                    stored.instruction, step="other_provider", after="none", is_cancellation=cancels
+                )
+                yield stored.trade, due
 
 
-def _hash_custodian(client: Client) -> str:
+def hash_custodian(client: Client) -> str:
     """Hash the set-up that decides how an instruction is written and where it is delivered."""
     parts = (client.settings, *client.instructions)
     return hashlib.sha256("".join(one.model_dump_json() for one in parts).encode()).hexdigest()

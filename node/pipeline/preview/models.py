@@ -9,6 +9,7 @@ from decimal import Decimal
 from typing import Final, Literal, NamedTuple, Self
 
 from pydantic import Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from canonical.amounts import total
 from canonical.problems import Problem
@@ -86,6 +87,13 @@ class PreviewedInstruction(OutputModel):
     settlement_date: date
     reasons: tuple[tuple[str, ...], ...] = ()
     digest: str
+    # With other_provider: the message that it has to send is a cancellation.
+    is_cancellation: SkipJsonSchema[bool] = Field(default=False, exclude=True)
+
+    @property
+    def undoes(self) -> bool:
+        """Whether it takes back an earlier instruction, or would have if that had not settled."""
+        return self.is_cancellation or self.step in ("cancel", "settled")
 
     @property
     def effect(self) -> str:
@@ -146,15 +154,25 @@ class ActionPreview(OutputModel):
 
     @model_validator(mode="after")
     def _set_digest(self) -> Self:
-        """Hash the effect, without ledger positions and generated references."""
+        """Hash the effect, without ledger positions and generated references.
+
+        A digest that the node has set stays: that of standing data cannot be derived from the fields.
+        """
+        if self.digest:
+            return self
         parts = (
             *(one.model_dump_json(include={"state", "amounts"}) for one in self.messages),
             *(one.model_dump_json(exclude={"reference"}) for one in self.trades),
             *(one.effect for one in self.instructions),
         )
-        text = json.dumps([self.is_known, self.is_withheld, self.is_too_large, sorted(parts)])
-        object.__setattr__(self, "digest", hashlib.sha256(text.encode()).hexdigest()[:16])
+        flags = [self.is_known, self.is_withheld, self.is_too_large]
+        object.__setattr__(self, "digest", hash_parts(flags, parts))
         return self
+
+
+def hash_parts(flags: Iterable[bool], parts: Iterable[str]) -> str:
+    """Return a preview's digest. The order of the parts does not count."""
+    return hashlib.sha256(json.dumps([*flags, sorted(parts)]).encode()).hexdigest()[:16]
 
 
 UNKNOWN: Final = ActionPreview(is_known=False)

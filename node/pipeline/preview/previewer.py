@@ -23,6 +23,7 @@ from node.pipeline.inbound.failed_messages import RejectedSource
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.dry_run import DryRun, TooLargeError, open_dry_run
 from node.pipeline.preview.models import TOO_LARGE, UNKNOWN, WITHHELD, ActionPreview, subtract_baseline
+from node.pipeline.preview.standing_approval import StandingChange, bind_to_data, describe_data
 from node.pipeline.trade_notes.user_action import UserAction
 
 ALLOCATIONS_MAX: Final = 250  # in one dry run, during which the writer does nothing else
@@ -31,19 +32,12 @@ GUESTS_MAX: Final = 25  # likewise
 log = structlog.get_logger(__name__)
 
 
-class StandingChange(NamedTuple):
-    """New SSIs and funds of one firm."""
-
-    lei: str
-    ssis: Sequence[StandingDetail]
-    funds: Sequence[FundChange]
-
-
 class PlannedChange(NamedTuple):
     """The input that an action gives the pipeline: messages of staff, its record, or standing data.
 
     is_proposed: the ledger has this change of standing data, so its approver sees all that it sets off.
     partner: the id of the trade that it pairs with. files, rereads: what a link has sent, and goes on now.
+    answers: the approved answers about that link's tables, with which its files are read.
     """
 
     messages: tuple[bytes, ...] = ()
@@ -56,11 +50,16 @@ class PlannedChange(NamedTuple):
     needs_approval: bool = False
     files: tuple[Arrival, ...] = ()
     rereads: tuple[RejectedSource, ...] = ()
+    answers: str = ""
 
     @property
     def trade(self) -> str:
         """The id of the trade that the action is about, if any."""
         return self.record.trade if self.record else ""
+
+    def list_standing(self, lei: str) -> tuple[StandingChange, ...]:
+        """Return the new SSIs and funds of the firm that acts, and of its guests."""
+        return StandingChange(lei, self.ssis, self.funds), *self.of_guests
 
 
 class Previewer:
@@ -100,12 +99,25 @@ class Previewer:
         await self._turn.acquire()
         self._owed = 0.0
         try:
-            return await self._store.rehearse(lambda connection: self._run(connection, lei, owner, changes))
+            return await self._store.rehearse(partial(self._run_and_bind, lei, owner, changes))
         except StoreError as error:
             log.warning("preview_unavailable", reason=str(error))
             return [UNKNOWN] * len(changes)
         finally:
             asyncio.get_running_loop().call_later(self._owed, self._turn.release)
+
+    def _run_and_bind(
+        self, lei: str, owner: str, changes: Sequence[PlannedChange], connection: sqlite3.Connection
+    ) -> list[ActionPreview]:
+        """Make the dry run. The data that an approval is bound to is read first, since the run changes it."""
+        clients = [one for one in self._deliveries.served.clients if one.institution.lei == owner]
+        data = {
+            at: [one.answers, *describe_data(connection, self._state, one.list_standing(lei), clients)]
+            for at, one in enumerate(changes)
+            if one.is_proposed
+        }
+        found = self._run(connection, lei, owner, changes)
+        return [bind_to_data(one, data[at]) if at in data else one for at, one in enumerate(found)]
 
     def _run(
         self, connection: sqlite3.Connection, lei: str, owner: str, changes: Sequence[PlannedChange]
@@ -117,8 +129,7 @@ class Previewer:
         if len(of_guests) > GUESTS_MAX:
             return [TOO_LARGE] * len(changes)
         standing = (StandingChange(lei, ssis, funds), *of_guests)
-        codes = {ssi.account for one in standing for ssi in one.ssis}
-        codes |= {each.fund.account.code for one in standing for each in one.funds}
+        codes = {code for one in standing for code in one.codes}
         try:
             connection.execute("SAVEPOINT preview")
             with self._open(connection, lei, owner, changes) as run:

@@ -7,6 +7,8 @@ block_builder        builds and signs blocks from the outbox
 unconfirmed_blocks   stores the unconfirmed blocks
 publisher            publishes blocks until the ledger has them
 capabilities         what each member's release supports
+upgrade_state        which release a member runs, and whether its upgrade is final
+later_entries        whether this host has skipped entries of a later release
 origins              records in each block, for this node only, which clients sent its messages
 replication          on the active host: copies arrivals, deliveries' state and files to the ledger
 standby_updates      on the standby, and in a recovery: applies those copies
@@ -18,5 +20,5 @@ Each of these questions has one mechanism. Extend it, and add no second one.
 What had a lost host told its clients?
     `replication` records it on the ledger, and `standby_updates` applies it on a standby and in a recovery.
 Do other members understand a record?
-    They announce `capabilities`.
+    They announce `capabilities`, once their upgrades are final (`upgrade_state`).
 """

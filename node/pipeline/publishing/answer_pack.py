@@ -11,7 +11,7 @@ from typing import Final
 
 from cbor2 import CBORDecodeError
 
-from node.consortium.encryption.cipher import BadCiphertextError
+from node.consortium.encryption.cipher import BadCiphertextError, UnreadableRecordError
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind
 from node.core.store.store import read_setting, save_setting
@@ -37,7 +37,7 @@ def unpack_answers(plaintext: bytes) -> list[bytes]:
     try:
         notes = unpack_records(plaintext)
     except (zlib.error, CBORDecodeError, TypeError) as error:
-        raise BadCiphertextError("not a pack of answers that this release can read") from error
+        raise UnreadableRecordError("not a pack of answers that this release can read") from error
     if len(notes) > ANSWERS_MAX or any(type(note) is not bytes for note in notes):
         raise BadCiphertextError(f"a pack must be a list of at most {ANSWERS_MAX} encoded answers")
     return notes

@@ -4,8 +4,9 @@ A feature that other members must understand gets its own record and a Capabilit
 once `list_lacking` names none of its readers. Governance acts cannot depend on capabilities: releases before
 0.6.0 skip the announcements, and all members must judge an act alike.
 
-Nodes repeat their announcements when a member's release changes. A downgrade that keeps the same matching
-versions goes unnoticed.
+A member announces a release's new capabilities only once its upgrade is final (`upgrade_state`). Ask about
+this node too, so that the record waits for that. Nodes repeat their announcements when a member's release
+changes.
 """
 
 import sqlite3
@@ -18,7 +19,6 @@ from pydantic import TypeAdapter
 
 from node.core.ledger.entry import CapabilitiesEntry
 from node.core.store.store import drop_setting, read_setting, save_setting
-from node.pipeline.publishing.outbox import is_queued, queue_public
 
 _ANNOUNCED: Final = "capabilities/"
 
@@ -57,6 +57,12 @@ def list_lacking(connection: sqlite3.Connection, capability: Capability, members
     return [sp for sp in members if (one := _read(connection, sp)) is None or capability not in one.names]
 
 
+def find_announced(connection: sqlite3.Connection, capability: Capability, sp: str) -> int | None:
+    """Return the position of the last upgrade of a member that has a capability; None if it lacks that."""
+    one = _read(connection, sp)
+    return one.upgraded if one is not None and capability in one.names else None
+
+
 def list_upgraded_since(connection: sqlite3.Connection, position: int, members: Iterable[str]) -> list[str]:
     """List the members that may have applied the entry at a position with an earlier release."""
     return [sp for sp in members if (one := _read(connection, sp)) is not None and one.upgraded > position]
@@ -77,13 +83,16 @@ def forget_capabilities(connection: sqlite3.Connection, sp: str) -> None:
     drop_setting(connection, f"{_ANNOUNCED}{sp}")
 
 
-def announce_capabilities(connection: sqlite3.Connection, sp: str, members: Iterable[str]) -> None:
-    """Queue this member's announcement if it is missing, or if another member may have skipped it."""
-    entry, own = CapabilitiesEntry(tuple(sorted(one.value for one in Capability))), _read(connection, sp)
-    upgraded = max((one.upgraded for other in members if (one := _read(connection, other))), default=0)
-    is_known = own is not None and own.names == entry.names and own.position >= upgraded
-    if not is_known and not is_queued(connection, entry):
-        queue_public(connection, entry)
+def read_names(connection: sqlite3.Connection, sp: str) -> tuple[str, ...] | None:
+    """Return the names in a member's announcement; None if it has none."""
+    return one.names if (one := _read(connection, sp)) is not None else None
+
+
+def may_be_skipped(connection: sqlite3.Connection, sp: str, members: Iterable[str]) -> bool:
+    """Return whether a member's announcement is missing, or older than an upgrade of one of `members`."""
+    return (own := _read(connection, sp)) is None or bool(
+        list_upgraded_since(connection, own.position, members)
+    )
 
 
 def _read(connection: sqlite3.Connection, sp: str) -> Announcement | None:

@@ -307,6 +307,13 @@ def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
     return bool(fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
 
 
+def find_last_queued(connection: sqlite3.Connection, kind: EntryKind) -> bytes | None:
+    """Return the last public entry of a kind in the outbox."""
+    query = """SELECT body FROM outbox WHERE sender = '' AND kind = 'public' AND substr(body, 2, 1) = ?
+        ORDER BY id DESC LIMIT 1"""
+    return next((body for (body,) in fetch_all(connection, query, bytes([kind]))), None)
+
+
 def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bool:
     """Return whether an institution has more than `count` rows in the outbox."""
     return bool(

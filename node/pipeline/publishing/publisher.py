@@ -117,6 +117,7 @@ class OwnBlockTracker:
         self._is_restoring = False
         self.after_replay: Callable[[sqlite3.Connection], None] = lambda _: None
         self.after_restore: Callable[[sqlite3.Connection, str], None] = lambda _, __: None
+        self.continue_review: Callable[[sqlite3.Connection], None] = lambda _: None
         self._landed: int | None = None
         self._next: MakeFlight | None = None
         self._origins: OriginRecorder | None = None

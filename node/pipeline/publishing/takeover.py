@@ -4,14 +4,17 @@ import sqlite3
 from typing import NamedTuple
 
 from adapters.clock import epoch_microseconds
+from adapters.messages import CodedText
 from node.consortium.network_state.state import NetworkState
 from node.consortium.network_state.vote_checks import TAKEOVER_MEMBERS_MIN
+from node.core.base.version import read_release
 from node.core.ledger.block import BLOCK_VERSION, Block, head_digest, sign_block
 from node.core.ledger.entry import HostEntry, encode_entry
 from node.core.ledger.host_epoch import takeover_number
 from node.core.ledger.ledger import Ledger
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.host_state import has_standby
+from node.pipeline.publishing.later_entries import find_first_skipped
 
 
 class SignedTakeover(NamedTuple):
@@ -42,6 +45,8 @@ def find_takeover_obstacle(
     connection: sqlite3.Connection, network_state: NetworkState, key: BlockKey, sp: str
 ) -> str | None:
     """Return why a member's standby may not take over, with the remedy; None if it may."""
+    if (position := find_first_skipped(connection)) is not None:
+        return CodedText("alarm_skipped_later", release=read_release(), position=position)
     if not network_state.is_takeover_enabled:
         return "the members have not enabled takeover: vote on it first (yakujo propose takeover)"
     if len(network_state.now.members) < TAKEOVER_MEMBERS_MIN:

@@ -15,6 +15,9 @@ from node.core.store.store import fetch_all
 FIRM_WORK_MAX: Final = 160  # of one firm's submissions on their way: about 15 small trades
 RELEASED_MAX: Final = 250  # allocations that the attestations of a block or a transaction release
 DUE_PORTION: Final = 100  # allocations of due work in one job
+CATCH_UP_PORTION: Final = 500  # ledger entries that one job searches for a relationship's past
+DESTRUCTION_PORTION: Final = 2_000  # submissions that one job erases; a relationship's day is never split
+REVIEW_PORTION: Final = 1_000  # queued messages to custodians that one job reviews after a restore
 _SUBMISSION_WORK: Final = 6  # matching and answering a trade, whatever its size
 _ALLOCATION_BYTES: Final = 400  # in a submission
 _WITHOUT_CUSTODIANS: Final = 25

@@ -2,6 +2,7 @@
 
 replica                                 reads blocks in order; ledger_head says how far
 entry_applier                           dispatches each entry to the handler of its kind
+catch_up_queue                          matches the past of relationships that have become readable
 governance, checkpoints, day_shredder   three handlers: governance acts, signed roots, destroyed days
 own_documents                           the handler of an institution's SSIs and funds
 announcements                           members' capabilities, and the salt of a rebuilt ledger
@@ -16,7 +17,11 @@ assembly                                wires these together, for a node and for
 divergence                              finds where another node's ledger begins to differ
 reminders                               submits reminders when a deadline has passed
 
-This question has one mechanism. Extend it, and add no second one.
+Each of these questions has one mechanism. Extend it, and add no second one.
+
+What if an entry causes more work than fits into one transaction?
+    `entry_applier` does a first portion and records the rest. `replica` has it finished, one job for each
+    portion, before it applies the next block.
 
 What goes with a destroyed day?
     `day_shredder` purges its trades, `destroyed_arrivals` the firm's other messages, and

@@ -113,7 +113,8 @@ async def build_replica(
     waiting = partial(restore_waiting, SelfCipher(network_state.id, settings.sp, ring, PURPOSE))
     replica.own.read_records(waiting, HostRecords(boxes, records).restore_from)
     replica.own.after_replay = partial(finish_recovery, settings)
-    replica.own.after_restore = DispatchRecovery(deliveries, handlers.instructing).finish
+    recovery = DispatchRecovery(deliveries, handlers.instructing)
+    replica.own.after_restore, replica.own.continue_review = recovery.finish, recovery.continue_review
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica

@@ -4,7 +4,7 @@ The order's transaction deletes the day's trades and secrets from the store, and
 that day (node.pipeline.replica.destroyed_arrivals). Its files follow (node.daemon.day_cleanup), and then the
 private key that could open the secrets again (node.daemon.periodic_tasks). The contract forgets the day's
 trades at the nodes of both sides alike. The other party still reads its own trades, until it gives the same
-order.
+order. A large day is first erased in portions, while the order and all later entries are deferred.
 
 A rejected message has no relationship's secret, and may name no counterparty. So it goes with the day of its
 arrival, on its sender's order alone.
@@ -12,6 +12,7 @@ arrival, on its sender's order alone.
 
 import datetime
 import sqlite3
+from collections import defaultdict
 from collections.abc import Iterable
 
 import structlog
@@ -33,6 +34,7 @@ from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history import message_state
 from node.pipeline.history.delayed_corrections import review_corrections
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
 from node.pipeline.publishing.standby_updates import rewind_released
 from node.pipeline.replica.destroyed_arrivals import purge_arrivals, read_cleaned_days
@@ -58,6 +60,7 @@ class DayShredder:
         self._submissions = submissions
         self._ring = ring
         self._casework, self._custodians = of_institutions
+        self._erased = set[bytes]()  # by `erase_portion`. After a restart it finds nothing to erase there
 
     def recall(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
         """Recall the archived trades that `take` needs, all or none. Raises ArchivedDayError."""
@@ -65,12 +68,36 @@ class DayShredder:
         with savepoint(connection):
             recall_for_destruction(connection, [one.key_id for one in of_the_day])
 
+    def erase_portion(
+        self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
+    ) -> bool:
+        """Erase some relationships of a large day from the matching state; False if `take` can do the rest.
+
+        That is most of the work. Relationships share no state, so the result is the same as all at once.
+        """
+        keys = defaultdict[PartyPair, list[bytes]](list)
+        for one in self._secrets.for_institution(lei, day, day):
+            if one.key_id not in self._erased:
+                keys[one.broker, one.investor].append(one.key_id)
+        portion, size = list[bytes](), 0
+        for own in keys.values():
+            portion += own
+            size += sum(decrypted_table.count_live_under(connection, key_id) for key_id in own)
+            if size > workload.DESTRUCTION_PORTION:
+                leaned = self._submissions.forget(connection, portion, contract)
+                self._queue_standing_state(connection, (), (), leaned)
+                self._erased.update(portion)
+                return True
+        return False
+
     def take(
         self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
     ) -> None:
         """Destroy this node's data for an institution's day. contract: the version at the order."""
         of_the_day = self._secrets.for_institution(lei, day, day)
-        leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
+        left = [one.key_id for one in of_the_day if one.key_id not in self._erased]
+        leaned = self._submissions.forget(connection, left, contract)
+        self._erased.difference_update(one.key_id for one in of_the_day)
         idle = self._secrets.list_idle_since(lei, day)
         self._queue_standing_state(connection, of_the_day, idle, leaned)
         waiting = list_deferred_shreds(connection)  # later orders, applied in their turn

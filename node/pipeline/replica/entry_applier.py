@@ -12,7 +12,13 @@ from functools import partial
 
 import structlog
 
-from node.consortium.encryption.cipher import FIRST, DaySecret, EncryptionError, decrypt_entry
+from node.consortium.encryption.cipher import (
+    FIRST,
+    DaySecret,
+    EncryptionError,
+    UnreadableRecordError,
+    decrypt_entry,
+)
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair, secret_parties
 from node.consortium.encryption.document_store import DocumentStore, is_internal_document
 from node.consortium.network_state.ledger_time import get_block_day, to_local_time
@@ -43,7 +49,6 @@ from node.core.ledger.entry import (
 from node.core.store.alarms import clear_alarm, is_alarm_active
 from node.core.store.archive_table import count_entries
 from node.core.store.set_aside import WorkItem
-from node.core.store.store import read_setting
 from node.pipeline.contracts.attestation import AttestationInvalidError
 from node.pipeline.contracts.attester import Attester
 from node.pipeline.contracts.deferral import DeferralQueue, DeferredEntry
@@ -51,12 +56,15 @@ from node.pipeline.contracts.finality import FinalityTracker
 from node.pipeline.contracts.matcher import DecryptedEntry
 from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.history.catch_ups import CatchUp
 from node.pipeline.match_workers.batch import NOTHING, store_rows
 from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.answer_pack import record_pack
-from node.pipeline.publishing.publisher import RESTORING
+from node.pipeline.publishing.later_entries import record_unreadable
 from node.pipeline.replica.announcements import forget_announcements
+from node.pipeline.replica.catch_up_queue import CatchUpQueue
 from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.destroyed_days import DestroyedDayJudgements
 from node.pipeline.replica.failed_entries import apply_or_set_aside, locate_entry
@@ -64,10 +72,7 @@ from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.skipped_entries import (
     ArchivedSealedEntry,
-    find_matched_end,
     iter_rescan_blocks,
-    iter_sealed_entries,
-    list_granted_keys,
     load_entry,
     load_rescan_range,
     store_rescan_range,
@@ -136,6 +141,11 @@ class EntryApplier:
         self._zone = handlers.network_state.genesis.time_zone
         self._lines = ThrottledLog(log)
         self._size = 0
+        self._is_destroying = False  # a large day, or the entries that were deferred behind it
+        self._catch_ups = CatchUpQueue(
+            handlers.secrets, handlers.submissions, self._destroyed_days, self._open_late, self._end_catch_up
+        )
+        handlers.governance.before_destruction = self._catch_ups.finish_all
         self.secrets = handlers.secrets
         self.is_live = False
         self.judged = NOTHING
@@ -155,6 +165,7 @@ class EntryApplier:
         self._handlers.deferral.load_stored(connection)
         self._size = count_entries(connection)
         self._handlers.deferral.update_alarms(connection, self._size)
+        self._catch_ups.load_stored(connection)
         self._judge_again(connection)
 
     def apply_block(self, connection: sqlite3.Connection, first: int, block: Block, time: int) -> None:
@@ -177,16 +188,32 @@ class EntryApplier:
         if block.time - time > _RENEWAL_LAG_MAX and block.entries[-1][1:2] == bytes([EntryKind.HOST]):
             self._handlers.checkpoints.seen(self._size - 1)  # else an idle ledger's time would seem stalled
 
+    @property
+    def is_catching_up(self) -> bool:
+        """Whether a relationship's past or a day's destruction is unfinished. The next block must wait."""
+        return bool(self._catch_ups.pending) or self._is_destroying
+
+    def take_portion(self, connection: sqlite3.Connection) -> None:
+        """Do the next portion of that work."""
+        if self._is_destroying:
+            self._is_destroying = bool(self.apply_deferred(connection, workload.CATCH_UP_PORTION))
+        else:
+            self._catch_ups.take_portion(connection, self._size)
+        self._handlers.submissions.finish(connection)
+        self._handlers.instructing.due_work.begin_portion()
+
     def apply_deferred(self, connection: sqlite3.Connection, count: int = EVERYTHING) -> int:
         """Apply up to `count` deferred entries that are now ready, and return how many."""
         done = 0
         for waiting, contract in self._handlers.deferral.pop_ready(connection, count):
+            done += 1
             if waiting.institution is not None and waiting.day is not None:
                 shredded = (waiting.position, waiting.institution, waiting.day)
-                self._handlers.governance.shred_now(connection, *shredded, contract)
+                if not self._handlers.governance.shred_now(connection, *shredded, contract):
+                    self._is_destroying = True
+                    break
             else:
                 self._open_waiting(connection, waiting, contract)
-            done += 1
         if done:
             log.info("deferred_entries_decided", entries=done)
             self._handlers.submissions.finish(connection)
@@ -336,12 +363,26 @@ class EntryApplier:
         try:
             self._apply(connection, place, raw)
         except (AttestationInvalidError, EntryInvalidError, EncryptionError) as error:
-            self._log_skipped(place, str(error))
+            self._note_skipped(connection, place, error)
 
-    def _log_skipped(self, place: EntryPlace, reason: str) -> None:
+    def _note_skipped(
+        self, connection: sqlite3.Connection, place: EntryPlace, error: Exception, part: str = ""
+    ) -> None:
+        reason = f"{part}{error}"
         self._lines.warning("ledger_entry_skipped", position=place.position, sp=place.sp, reason=reason)
+        if isinstance(error, UnreadableRecordError):
+            record_unreadable(connection, self._handlers.deliveries.sp, place.sp, place.position)
 
-    def _apply(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:
+    def _note_unknown(self, connection: sqlite3.Connection, place: EntryPlace, entry: UnknownEntry) -> None:
+        """Record an entry of an unknown kind if it is this member's own, or names one of its secrets."""
+        sp, secrets = self._handlers.deliveries.sp, self._handlers.secrets
+        is_own = (key_id := entry.key_id) is not None and (
+            secrets.by_id(key_id) or secrets.own.find(connection, key_id)
+        )
+        if place.sp == sp or is_own:
+            record_unreadable(connection, sp, place.sp, place.position)
+
+    def _apply(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:  # noqa: C901 - one case for each class
         handlers = self._handlers
         entry = decode_entry(raw)
         if isinstance(entry, CheckpointEntry):
@@ -365,6 +406,8 @@ class EntryApplier:
                 handlers.governance.store_day_keys(connection, place.sp, place.position, entry)
             case RetireEntry():
                 self._retire(connection, place.sp, entry.key_id)
+            case UnknownEntry():
+                self._note_unknown(connection, place, entry)
 
     def _apply_act(self, connection: sqlite3.Connection, place: EntryPlace, entry: ActEntry) -> None:
         installed = self.network_state.installed.get(place.sp)
@@ -401,7 +444,7 @@ class EntryApplier:
             try:
                 apply_or_set_aside(connection, EntryKind.CUSTODIAN, place.position, apply, part)
             except EncryptionError as error:
-                self._log_skipped(place, f"answer {part + 1} of the pack: {error}")
+                self._note_skipped(connection, place, error, f"answer {part + 1} of the pack: ")
 
     def _open(
         self,
@@ -481,6 +524,8 @@ class EntryApplier:
     def _is_readable(self, relationship: PartyPair) -> bool:
         """Return whether this node has all the secrets and rules to match a relationship."""
         secrets, agreed = self._handlers.secrets, self._handlers.network_state.agreed
+        if any(one.sides == relationship for one in self._catch_ups.pending):
+            return False
         if self._looks_ahead and not self.is_live:
             if relationship not in self._has_gaps:  # cached: needed for every entry
                 self._has_gaps[relationship] = secrets.has_gaps(*relationship)
@@ -496,24 +541,13 @@ class EntryApplier:
     ) -> None:
         """Apply a relationship's entries from the time when this node could not match them.
 
+        This does one portion at most, and leaves the rest to `take_portion`.
         were_read: this node could decrypt them when they arrived.
         """
         log.info("relationship_ready_for_matching", position=position)
-        held = self._handlers.secrets.key_ids(*sides)
-        since, granted = find_matched_end(connection, held), list_granted_keys(connection)
-        has_gaps = self._handlers.secrets.has_gaps(*sides)
-        is_first = not since or read_setting(connection, RESTORING) is not None
-        begin = 0 if is_first else since
-        judgements = self._destroyed_days.judgements(connection, begin, position, sides) if has_gaps else {}
-        self._handlers.submissions.adopt_judgements(connection, sides, judgements, since)
-        for one in iter_sealed_entries(connection, since, position):
-            if one.entry.key_id in held:
-                is_new = not since and not were_read
-                self._open_late(connection, one, late=is_new or one.entry.key_id in granted)
-        self._handlers.submissions.deciding.stood = {}
-        if has_gaps and is_first:
-            self._handlers.submissions.finish(connection)
-            self._destroyed_days.mark_unknown(connection, position, sides)
+        self._catch_ups.add(connection, CatchUp(*sides, position, were_read), waits=self._is_destroying)
+
+    def _end_catch_up(self, connection: sqlite3.Connection, sides: PartyPair) -> None:
         clear_alarm(connection, rules_alarm_key(*sides))
         self._handlers.governance.shred_again(connection, *sides)
         if self._handlers.deferral.is_waiting:

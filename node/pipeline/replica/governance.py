@@ -2,6 +2,7 @@
 
 import datetime
 import sqlite3
+from collections.abc import Callable
 
 import structlog
 
@@ -59,6 +60,7 @@ class GovernanceHandler:
         self._shredding = shredding
         self._deferral = deferral
         self.ring: KeyRing | None = None
+        self.before_destruction: Callable[[sqlite3.Connection, int], None] = lambda _, __: None
 
     def load_stored(self, connection: sqlite3.Connection) -> None:
         """Load the stored governance acts and announced keys into the network state."""
@@ -89,7 +91,8 @@ class GovernanceHandler:
                 case MoveFirm():
                     self._move(connection, position, act)
                 case DestroyDay():
-                    self._shred(connection, position, act.institution, act.day)
+                    self.before_destruction(connection, position)
+                    self._shred(connection, position, act.institution, act.day, in_portions=True)
                 case AgreeRules() | SignByMandate():
                     self._check_rules(connection, act if isinstance(act, AgreeRules) else act.agreement)
                 case RemoveMember():
@@ -102,7 +105,9 @@ class GovernanceHandler:
         """Repeat these institutions' orders to destroy days, for data that has become readable since."""
         for lei in leis:
             for day in self._network_state.shredded.get(lei, ()):
-                self._shred(connection, self._network_state.shredded_at(lei, day), lei, day)
+                self._shred(
+                    connection, self._network_state.shredded_at(lei, day), lei, day, in_portions=False
+                )
 
     def shred_now(
         self,
@@ -111,8 +116,13 @@ class GovernanceHandler:
         lei: str,
         day: datetime.date,
         contract: MatchingVersion,
-    ) -> None:
-        """Destroy an institution's day, or defer that while a relationship is on hold or a file is away."""
+        *,
+        in_portions: bool = True,
+    ) -> bool:
+        """Destroy an institution's day, or defer that while a relationship is on hold or a file is away.
+
+        Return False if only a portion is done: the order is then deferred, and all matching waits behind it.
+        """
         is_ready = False
         if not self._deferral.holds_back_shred(lei):
             subject = f"destroying {day} for {self._network_state.now.by_lei[lei].name}"
@@ -121,10 +131,14 @@ class GovernanceHandler:
             ):
                 self._shredding.recall(connection, lei, day)
                 is_ready = True
-        if is_ready:
-            self._shredding.take(connection, lei, day, contract)
-        else:
+        if not is_ready:
             self._deferral.hold_shred(connection, position, lei, day)
+        elif in_portions and self._shredding.erase_portion(connection, lei, day, contract):
+            self._deferral.defer_shred(connection, position, lei, day)
+            return False
+        else:
+            self._shredding.take(connection, lei, day, contract)
+        return True
 
     def store_day_keys(
         self, connection: sqlite3.Connection, sp: str, position: int, entry: DayKeysEntry
@@ -154,12 +168,20 @@ class GovernanceHandler:
             except (YakujoError, OSError) as error:  # the alarm `membership` follows
                 log.warning("new_keys_not_loaded", reason=str(error))
 
-    def _shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> None:
+    def _shred(
+        self,
+        connection: sqlite3.Connection,
+        position: int,
+        lei: str,
+        day: datetime.date,
+        *,
+        in_portions: bool,
+    ) -> None:
         contract = self._deferral.contract(position)
         if contract is None:
             self._deferral.defer_shred(connection, position, lei, day)
         else:
-            self.shred_now(connection, position, lei, day, contract)
+            self.shred_now(connection, position, lei, day, contract, in_portions=in_portions)
 
     def _check_rules(self, connection: sqlite3.Connection, act: AgreeRules) -> None:
         """Raise an alarm if new rules are void, or unreadable so that this node cannot match."""

@@ -26,6 +26,7 @@ from node.core.ledger.tree import append, entry_leaf, root
 from node.core.store import archive_table
 from node.core.store.alarms import clear_alarm, sync_alarms
 from node.core.store.store import Store, save_setting, settings_matching
+from node.pipeline.history.after_restore import is_review_open
 from node.pipeline.match_workers.batch import NOTHING
 from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.publishing import workload
@@ -154,6 +155,8 @@ class Replica:
         at = await self._store.write(self._begin)
         self.reached = at.sequence
         await self._store.write(self.own.begin)
+        await self._catch_up_in_portions()  # a stop may have interrupted either
+        await self._review_in_portions()
         queue: asyncio.Queue[tuple[int, bytes]] = asyncio.Queue(QUEUE_BLOCKS_MAX)
         async with asyncio.TaskGroup() as group:
             group.create_task(_feed(self._ledger, at.sequence, queue), name="ledger reader")
@@ -166,6 +169,9 @@ class Replica:
                 judged = await (coming.judged() if coming is not None else self._judged(batch))
                 coming = await self._coming(group, queue, judged)
                 at, landed = await self._applied(batch, judged)
+                if self.application.is_catching_up:
+                    await self._catch_up_in_portions()
+                    await self._store.write(self.application.finish)
                 if self._judges is not None and self._decides:
                     coming = await coming.left_to_writer() if coming is not None else None
                     await self._judges.clear_caches()
@@ -257,9 +263,21 @@ class Replica:
 
     async def _note_caught_up(self, at: LedgerHead, target: int) -> None:
         if at.sequence >= target:
-            await self._store.write(self._live)
+            while not await self._store.write(self._live):
+                await self._catch_up_in_portions()
+            await self._review_in_portions()
             self._progress.end(at.sequence)
             self.caught_up.set()
+
+    async def _catch_up_in_portions(self) -> None:
+        """Match the past of newly readable relationships. The writer's other jobs run in between."""
+        while self.application.is_catching_up:
+            await self._store.write(self.application.take_portion)
+
+    async def _review_in_portions(self) -> None:
+        """Finish the review of queues that ends a restore. Custodians' links wait for `caught_up`."""
+        while not self.own.is_restoring and self._store.read(is_review_open):
+            await self._store.write(self.own.continue_review)
 
     def _begin(self, connection: sqlite3.Connection) -> LedgerHead:
         stored = settings_matching(connection, "seq/*")
@@ -267,14 +285,20 @@ class Replica:
         self._time.load(connection)
         return read_ledger_head(connection)
 
-    def _live(self, connection: sqlite3.Connection) -> None:
-        """Switch from replay to live: own blocks now come from this store, and the node attests."""
+    def _live(self, connection: sqlite3.Connection) -> bool:
+        """Switch from replay to live: own blocks now come from this store, and the node attests.
+
+        Return False if a catch-up must be finished first.
+        """
         if self.own.is_following:
-            return  # a standby goes on replaying
+            return True  # a standby goes on replaying
         self.application.begin_live(connection)
+        if self.application.is_catching_up:
+            return False
         self.own.finish_restore(connection)
         clear_alarm(connection, FOREIGN)
         self.application.finish(connection)
+        return True
 
     def _apply(
         self, connection: sqlite3.Connection, batch: Blocks, judged: WorkerResult | None

@@ -19,6 +19,9 @@ _HOLDING = (
     "SELECT first, block, time, sequence FROM archive WHERE fault IS NULL AND first <= ?"
     " ORDER BY first DESC, entries DESC LIMIT 1"
 )
+_BETWEEN = """SELECT first, block, time, sequence FROM archive
+    WHERE first >= IFNULL((SELECT MAX(first) FROM archive WHERE first <= ?1), 0) AND first < ?2
+    AND entries > 0 AND fault IS NULL ORDER BY first"""
 
 
 class ArchivedSealedEntry(NamedTuple):
@@ -35,11 +38,7 @@ def iter_sealed_entries(
     connection: sqlite3.Connection, since: int, before: int
 ) -> Iterator[ArchivedSealedEntry]:
     """Yield in order the encrypted entries of valid blocks from position `since` to `before` - 1."""
-    rows = connection.execute(
-        "SELECT first, block, time, sequence FROM archive"
-        " WHERE fault IS NULL AND first < ? AND first + entries > ? ORDER BY sequence",
-        (before, since),
-    )
+    rows = connection.execute(_BETWEEN, (since, before))
     with closing(ArchivedDayReader(connection)) as days:
         for first, raw, time, sequence in rows:
             block = parse_archived_block(raw or days.content(BLOCKS, sequence))

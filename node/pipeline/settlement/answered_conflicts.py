@@ -77,6 +77,8 @@ def list_unanswered(
     The answer of the firm whose message it is ends a conflict for both. The counterparty answers only beside
     an earlier release, and only for its own instructions.
     """
+    if not (conflicts := list(conflicts)):
+        return []
 
     @cache
     def find_answered(trade: str, firm: Role) -> _Answered:

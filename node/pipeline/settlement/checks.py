@@ -86,6 +86,8 @@ class InstructionChecks:
         """Return the indicators that the owner adds to an instruction that has passed the checks."""
         fund = self._facts.find_fund(connection, result, account_key(instruction.account))
         indicators = list_own_indicators(connection, instruction, fund.annotations if fund else ())
+        if not indicators:
+            return indicators
         # Government bonds bear no stamp duty, so the status in an SSI for their market is meant for shares.
         terms = self._network_state.securities.find_terms(instruction.terms.instrument.isin or "")
         if terms is not None and terms.kind is SecurityKind.GOVERNMENT_BOND:

@@ -62,17 +62,15 @@ def _is_closed(state: NetworkState, new: SettlementInstruction) -> bool:
     if not countries:
         return False
 
+    # The date may be right if one of the countries is open, or has no calendar.
+    if not all(_is_closed_in(state.now, country, new) for country in countries):
+        return False
+
+    # US bonds settle over Fedwire, which is open on some holidays of the exchanges.
     terms = new.terms
     facts = describe_terms(terms, new.trade_net.currency)
     is_debt = may_be_debt(state.securities, terms.instrument.isin or "", facts)
-    for country in countries:
-        # The date may be right if one of the countries is open, or has no calendar.
-        if not _is_closed_in(state.now, country, new):
-            return False
-        # US bonds settle over Fedwire, which is open on some holidays of the exchanges.
-        if is_debt and _is_fedwire_open(country, terms.settlement_date):
-            return False
-    return True
+    return not (is_debt and any(_is_fedwire_open(country, terms.settlement_date) for country in countries))
 
 
 def _list_settling_countries(state: NetworkState, new: SettlementInstruction) -> tuple[str, ...]:

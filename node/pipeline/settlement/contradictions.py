@@ -6,7 +6,6 @@ example, a fund's SSI gets a new account on Tuesday. Monday's instruction stays 
 
 import sqlite3
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -83,7 +82,8 @@ def differs_from_ssi(instruction: SettlementInstruction, ssi: StandingDetail | N
     if ssi is None:  # it has been ended
         return True
     claim = CounterpartyClaim(place=ssi.place, side=ssi.own)
-    return bool(find_disputes(replace(instruction, place=instruction.own_depository, claim=claim)))
+    update = {"place": instruction.own_depository, "claim": claim}
+    return bool(find_disputes(instruction.model_copy(update=update)))
 
 
 def mark_contradicted(

@@ -1,17 +1,40 @@
-"""Check that each of an institution's funds has exactly one custodian."""
+"""Check that each of an institution's funds has exactly one custodian, and say why one has none."""
 
+import sqlite3
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
+from canonical.release.finding import Supplier, build_finding
+from canonical.settlement.instruction import SettlementInstruction
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
+from node.pipeline.funds.custodians import has_distinct_bics, select_by_bank, select_holders
+from node.pipeline.settlement.holds import HoldReason, InstructionHold
+from node.pipeline.ssis.ssi_routing import find_approved_bank
 
 FUNDS_MAX = 10  # funds listed in one message
+
+
+def choose_unrouted_hold(
+    connection: sqlite3.Connection, holders: Sequence[ClientSettings], instruction: SettlementInstruction
+) -> InstructionHold:
+    """Return the hold of a new instruction without a receiver. holders: those that may hold its fund."""
+    bank, owner = find_approved_bank(connection, instruction), Supplier(instruction.role.value)
+    # Only the operator can help if no file covers the fund, or if no SSI could single one out.
+    if not holders or not all(one.bic for one in holders) or select_by_bank(holders, bank):
+        return InstructionHold(HoldReason.NO_CUSTODIAN)
+    # The firm must say which bank keeps the fund's account.
+    if bank is None:
+        return InstructionHold(HoldReason.UNPROVEN, findings=(build_finding("no_ssi", owner),))
+    # The SSI names a bank that is not connected. Either it is wrong, or that bank must be added.
+    known = " / ".join(sorted({one.bic or "" for one in holders}))
+    finding = build_finding("other_custodian", owner, stated=bank, bic=known)
+    return InstructionHold(HoldReason.UNPROVEN, findings=(finding,))
 
 
 def find_coverage_errors(
     clients: Iterable[ClientSettings], network: Network, chosen: Collection[tuple[str, str]] = ()
 ) -> Iterator[str]:
-    """Yield a message for operators about the funds that have several custodians, or none.
+    """Yield a message for operators about the funds with no custodian, or several that no SSI tells apart.
 
     chosen: investor and code of the funds whose own record names a custodian.
     """
@@ -27,8 +50,9 @@ def find_coverage_errors(
             # A fund's own record decides its custodian, whatever the files say.
             if (lei, code) in chosen:
                 continue
-            # A custodian whose file names no funds is instructed for all of them.
-            holders[code] = [one.name for one in custodians if not one.funds or code in one.funds]
+            names = select_holders(custodians, code, None)
+            if not names or not has_distinct_bics([one for one in custodians if one.name in names]):
+                holders[code] = names
         name = network.by_lei[lei].name if lei in network.by_lei else lei
         yield from _describe_errors(name, holders)
 
@@ -47,8 +71,8 @@ def _describe_errors(name: str, holders: Mapping[str, Sequence[str]]) -> Iterato
     if shared:
         names = " and ".join(dict.fromkeys(custodian for code in shared for custodian in holders[code]))
         yield (
-            f"{name}: {names} are both instructed for {_listed(shared)}, which would settle twice. In each"
-            " custodian's file, list only its own accounts under `funds`"
+            f"{name}: {names} both cover {_listed(shared)}, whose instructions may be held. In each"
+            " custodian's file, set its own `bic`, or list only its own accounts under `funds`"
         )
 
     uncovered = [code for code, custodians in holders.items() if not custodians]

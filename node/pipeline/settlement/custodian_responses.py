@@ -29,7 +29,13 @@ from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.markers import Marker, as_repairable, as_still_on_hold, has_marker
 from canonical.settlement.next_step import Standing
 from canonical.settlement.reconciliation import ConfirmedDetails, with_discrepancies, with_tolerance
-from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, EncryptionError, decrypt_entry
+from node.consortium.encryption.cipher import (
+    BadCiphertextError,
+    DaySecret,
+    EncryptionError,
+    UnreadableRecordError,
+    decrypt_entry,
+)
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
@@ -287,7 +293,7 @@ class CustodianResponseHandler:
         try:
             note = from_canonical_bytes(NOTE, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a settlement note that this release can read") from error
+            raise UnreadableRecordError("not a settlement note that this release can read") from error
         match note:
             case HandoverInstruction():
                 self._apply_handover(connection, lei, note)

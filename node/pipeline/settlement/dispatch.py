@@ -27,6 +27,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
 from node.pipeline.publishing.outbox import find_key_day
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt, is_dismissed
 from node.pipeline.settlement.checks import BasisReader, InstructionChecks
+from node.pipeline.settlement.custodian_coverage import choose_unrouted_hold
 from node.pipeline.settlement.dispatch_record import (
     Addressee,
     build_message,
@@ -309,7 +310,11 @@ class InstructionDispatcher:
         """Dispatch a message and return None, or return why it is held. Raises what writing it raises."""
         custodians = self._deliveries.find_recipients(connection, message)
         if not custodians:
-            return InstructionHold(HoldReason.NO_CUSTODIAN)
+            # A message that may have left is never held for findings, as it would pass for never sent.
+            if may_be_known or self._deliveries.is_restoring() or message.function is not Function.NEW:
+                return InstructionHold(HoldReason.NO_CUSTODIAN)
+            holders = [one.settings for one in self._deliveries.list_holders(connection, message)]
+            return choose_unrouted_hold(connection, holders, message)
         ready = self._prepare(connection, result, message, custodians)
         if isinstance(ready, InstructionHold):
             return ready
@@ -330,16 +335,23 @@ class InstructionDispatcher:
         # its custodian's list is compared.
         if not is_new and is_in_quarantine(connection):
             may_be_known = True
-        record = replace(start_record(connection, ready), addressees=addressees, may_be_known=may_be_known)
+        record, is_in_transit = start_record(connection, ready), False
         if is_new:
             # A cancellation may follow before the record is back from the ledger, and needs the recipients.
             recipients = {one.client: one.bic for one in addressees}
             instruction_table.set_recipients(connection, ready.reference, recipients)
             # The firm's other providers must not cancel the instruction before this one has delivered it.
             delegations = self._network_state.now.by_lei[record.row.institution].delegations
-            has_other_provider = any(one.sp != self._deliveries.sp for one in delegations)
-            record = replace(record, is_in_transit=has_other_provider)
-        publish_record(connection, replace(record, outcome=result.id, source=find_source(result)))
+            is_in_transit = any(one.sp != self._deliveries.sp for one in delegations)
+        decided = replace(
+            record,
+            addressees=addressees,
+            may_be_known=may_be_known,
+            is_in_transit=is_in_transit,
+            outcome=result.id,
+            source=find_source(result),
+        )
+        publish_record(connection, decided)
         return None
 
     def _prepare(

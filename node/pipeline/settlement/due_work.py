@@ -12,6 +12,7 @@ from itertools import count
 
 from node.core.store.due_marks import DueWork, Task, list_lanes, list_marked, mark_due, unmark
 from node.pipeline.clients.unapplied_messages import MessageWait, begin_wait
+from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import list_queued_sizes
 
@@ -61,6 +62,8 @@ class DueWorkQueue:
 
     def take_portion(self, connection: sqlite3.Connection) -> bool:
         """Do a portion of the firm and task that have waited longest; return whether there was any."""
+        if list_catch_ups(connection):  # a later entry may yet cancel the trade
+            return False
         lanes = list_lanes(connection)
         # Disclosures go first: until they arrive, counterparties complete instructions from the former SSI.
         lanes.sort(key=lambda lane: (lane[1] is not Task.DISCLOSE, self._last_turn.get(lane, 0)))

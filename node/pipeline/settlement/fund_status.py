@@ -28,6 +28,7 @@ from canonical.settlement.reason_words import (
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best, lacking, who_acts
 from node.core.store import instruction_table
+from node.pipeline.history.trade_names import name_trade
 from node.pipeline.settlement.contradictions import Contradiction, list_contradictions
 from node.pipeline.settlement.final_results import is_agreed, last_final_result
 from node.pipeline.settlement.holds import (
@@ -175,7 +176,8 @@ def build_fund_status(
     status = progress.status
     hold = _get_shown_hold(last)
     lacks = _list_missing_details(last, instruction)
-    why = [*_describe_progress(last), *_describe_missing_details(instruction, lacks), *_describe_hold(hold)]
+    why = [*_describe_progress(last), *_describe_missing_details(instruction, lacks)]
+    why += _describe_hold(connection, hold, instruction.role)
     on_hold = is_on_hold(connection, last)
     if on_hold:
         why.append(render_both("instruction_on_hold"))
@@ -308,6 +310,17 @@ def _describe_progress(record: InstructionRecord) -> Iterator[tuple[str, str]]:
         yield render_both("custodian_status", status=code)
 
 
+def cite_by_reference(connection: sqlite3.Connection, finding: Finding, reader: Role) -> Finding:
+    """Return a finding for its text: the other trade has the reader's reference in place of its id."""
+    if not finding.is_of_position:
+        return finding
+    values = (
+        (name, name_trade(connection, one, reader) if name == "trade" else one)
+        for name, one in finding.values
+    )
+    return finding.model_copy(update={"values": tuple(values)})
+
+
 def describe_finding(finding: Finding) -> tuple[tuple[str, str], tuple[str, str]]:
     """Return what a finding misses, and its remedy, each in English and Japanese."""
     values = {
@@ -338,7 +351,9 @@ def _describe_missing_details(
             yield LACKING[field]
 
 
-def _describe_hold(hold: InstructionHold | None) -> Iterator[tuple[str, str]]:
+def _describe_hold(
+    connection: sqlite3.Connection, hold: InstructionHold | None, reader: Role
+) -> Iterator[tuple[str, str]]:
     """Yield why an instruction is held, in English and Japanese. The first case that fits gives the text."""
     if hold is None:
         return
@@ -348,7 +363,7 @@ def _describe_hold(hold: InstructionHold | None) -> Iterator[tuple[str, str]]:
     elif findings := hold.list_findings():
         # Each finding has its own remedy, and the instruction leaves only once all of them have ended.
         for finding in findings:
-            reason, remedy = describe_finding(finding)
+            reason, remedy = describe_finding(cite_by_reference(connection, finding, reader))
             yield render_both("release_held_reason", reason=reason, remedy=remedy)
     elif hold.known_as:
         # The custodian has it from a lost ledger, and knows it only by that reference.

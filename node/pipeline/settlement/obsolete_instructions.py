@@ -9,7 +9,7 @@ import sqlite3
 from adapters.clock import epoch_microseconds
 from canonical.contracts.facade import account_key
 from canonical.settlement.next_step import Standing
-from node.core.store import attempt_table
+from node.core.store import attempt_table, instruction_table
 from node.core.store.attempt_table import QueuedDelivery
 from node.core.store.delivery_table import queue_again
 from node.pipeline.outbound.attempt import record_delivered
@@ -54,6 +54,9 @@ def _find_held(connection: sqlite3.Connection, client: str, reference: str) -> l
 
 def is_obsolete(connection: sqlite3.Connection, reference: str) -> bool:
     """Return whether an instruction is dead at the custodian, and its trade no longer calls for it."""
+    # Nearly all are live. Loading each would make the resend of a large day one long job.
+    if instruction_table.is_instructed(connection, reference):
+        return False
     record = find_instruction(connection, reference)
     if record is None or not record.progress.is_dead:
         return False

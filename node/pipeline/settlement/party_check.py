@@ -101,7 +101,7 @@ def _check_own_ssi(
     if (answered := fund.answered.get(instruction.role)) is None:
         return
     claim = CounterpartyClaim(place=fund.answered_places.get(instruction.role), side=answered)
-    if find_disputes(replace(instruction, place=instruction.own_depository, claim=claim)):
+    if find_disputes(instruction.model_copy(update={"place": instruction.own_depository, "claim": claim})):
         yield build_finding(OUTDATED_SSI, owner, text="outdated_answer")
 
 

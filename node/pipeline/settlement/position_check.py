@@ -29,10 +29,12 @@ from canonical.contracts.facade import (
     has_feature,
     link_in,
     links_of,
+    message_of,
     read_drafts,
 )
 from canonical.identifiers import Link
-from canonical.message import Kind, Role
+from canonical.journal.rebookings import collect_allocated_rebookings
+from canonical.message import Cancellation, Kind, Role
 from canonical.release.finding import (
     CHANGING,
     DUPLICATE,
@@ -58,7 +60,7 @@ from canonical.settlement.position import (
 from canonical.source import Source
 from canonical.trade_ids import plain_id
 from node.consortium.network_state.state import NetworkState
-from node.core.store import decrypted_table, instruction_table, outcome_table
+from node.core.store import decrypted_table, instruction_table, journal_table, outcome_table
 from node.core.store.position_reader import (
     PositionReader,
     PositionRow,
@@ -68,6 +70,8 @@ from node.core.store.position_reader import (
     list_uncancelled,
 )
 from node.pipeline.history.agreed_trades import load_agreed, load_last_revision
+from node.pipeline.history.by_reference import pair_key
+from node.pipeline.history.trade_names import list_agreed_sources, name_trade
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.final_results import (
@@ -86,13 +90,6 @@ from node.pipeline.trade_notes.clearance import (
     list_unaware,
     request_clearance,
     start_request,
-)
-
-_STATEMENTS = (
-    Kind.ALLOCATION_INSTRUCTION,
-    Kind.INVESTOR_CALCULATION,
-    Kind.EXECUTION_NOTICE,
-    Kind.CONFIRMATION,
 )
 
 
@@ -177,6 +174,8 @@ class PositionCheck:
         # party that could have proved it says otherwise.
         always_asked = new.role if asks_always else None
         for role, other in _list_unproved(others, manual, proof, always_asked):
+            if role is not always_asked and _is_proved_by_old_allocation(connection, result, proof, other):
+                continue
             if finding := self._ask_about(connection, result, new, role, other):
                 return [finding]
         return []
@@ -349,8 +348,26 @@ class PositionCheck:
         # Without it, each amended trade would make the next one in its position a possible duplicate.
         consenting = {source.author for source in sources if source.kind in CONSENT_KINDS}
         if consenting:
-            sources += [one for one in _list_agreed_sources(connection, trade) if one.author in consenting]
-        return build_proof(sources, links)
+            sources += [one for one in list_agreed_sources(connection, trade) if one.author in consenting]
+        proof = build_proof(sources, links)
+        if proof.exposure is not Exposure.NOTIFIED:
+            return proof
+        # A confirmation's cancellation may state the block that is left, which reports no execution.
+        confirmed = {one.raw for one in sources if one.kind is Kind.CONFIRMATION}
+        notices = (one for one in sources if one.kind is Kind.EXECUTION_NOTICE and one.raw not in confirmed)
+        if all(self._cancels_confirmation(connection, one) for one in notices):
+            return proof._replace(exposure=Exposure.ALLOCATED)
+        return proof
+
+    def _cancels_confirmation(self, connection: sqlite3.Connection, notice: Source) -> bool:
+        """Return whether the broker's message with a notice is the cancellation of a confirmation."""
+        view = partial(self._deliveries.find_record, connection)
+        return any(
+            message_of(view, pair_key(one), Role.BROKER, Kind.CONFIRMATION, one.cancels)
+            for submission in decrypted_table.submissions_of(connection, notice.raw, distinct=True)
+            for one in submission.messages
+            if isinstance(one, Cancellation) and one.reference == notice.reference
+        )
 
     def _ask_about(
         self,
@@ -402,7 +419,7 @@ class PositionCheck:
             trade=other.trade,
             reference=other.reference,
             firm=role.value,
-            name=_name_trade(connection, other.trade, new.role),
+            name=name_trade(connection, other.trade, new.role),
         )
 
     def _describe_wait(
@@ -419,6 +436,28 @@ class PositionCheck:
         """Return who must answer a trade's request: either firm, if both or neither have one."""
         authors = [one.by for one in read_drafts(partial(self._deliveries.find_record, connection), trade)]
         return Supplier(COUNTERPARTY[authors[0]].value) if len(authors) == 1 else Supplier.BOTH
+
+
+def _is_proved_by_old_allocation(
+    connection: sqlite3.Connection, result: Result, proof: Proof, other: PositionRow
+) -> bool:
+    """Return whether two trades are distinct once a rebooking counts as allocated. proof: the result's.
+
+    For example, a manager accepts a cancellation and affirms the rebooking, and then allocates a further
+    block. From matching/9 on such a rebooking is seldom an amendment, which would have kept the allocation.
+    """
+    proofs = {result.trade: proof, other.trade: Proof(Exposure(other.exposure), other.orders)}
+    affirmed = [trade for trade, one in proofs.items() if one.exposure is Exposure.AFFIRMED]
+    if not affirmed or not has_feature(result.contract, Feature.EQUAL_BOOKS):
+        return False
+    old, new = load_last_revision(connection, other.trade, sys.maxsize), load_agreed(connection, result)
+    # With a common quantity, either may still be the other's correction that was sent as new.
+    if old is None or new is None or shares_quantity(old, new):
+        return False
+    deal = journal_table.name_deal(result.broker, result.investor, result.terms)
+    for trade in collect_allocated_rebookings(journal_table.list_entries(connection, deal)) & {*affirmed}:
+        proofs[trade] = proofs[trade]._replace(exposure=Exposure.ALLOCATED)
+    return find_unproved_side(proofs[result.trade], proofs[other.trade]) is None
 
 
 def _find_latest(
@@ -466,23 +505,11 @@ def _list_same_quantity(connection: sqlite3.Connection, lei: str, trade: str) ->
     return {reference for reference, position in outdated.items() if position in unchanged}
 
 
-def _name_trade(connection: sqlite3.Connection, trade: str, reader: Role) -> str:
-    """Return a trade's first agreed reference, the reader's own if any. A later one may be generated."""
-    stated = [one for one in _list_agreed_sources(connection, trade) if one.kind in _STATEMENTS]
-    return min(stated, key=lambda one: one.author is not reader).reference if stated else trade
-
-
 def read_agreed_orders(connection: sqlite3.Connection, trade: str) -> str:
     """Read the orders from the messages of a trade's agreed results: a cancelled side has lost its links."""
-    raws = dict.fromkeys(one.raw for one in _list_agreed_sources(connection, trade))
+    raws = dict.fromkeys(one.raw for one in list_agreed_sources(connection, trade))
     read = (one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True))
     return build_proof((), (link for each in read for one in each.messages for link in one.links)).orders
-
-
-def _list_agreed_sources(connection: sqlite3.Connection, trade: str) -> Iterator[Source]:
-    for text in outcome_table.agreed_texts_before(connection, trade, sys.maxsize):
-        result = Result.model_validate_json(text)
-        yield from (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
 
 
 def _list_unproved(

@@ -27,7 +27,9 @@ from node.core.store.archive_table import count_entries
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.position_reader import has_changing_neighbour
 from node.core.store.set_aside import savepoint
+from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.upgrade_state import is_final
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.correction_check import check_corrections
 from node.pipeline.settlement.dispatch import InstructionDispatcher
@@ -92,6 +94,8 @@ class QueueReview:
         if self._changed_at is None:  # the node has just started
             self.note_change(connection)
         leaving = set[str]()
+        if list_catch_ups(connection):  # a later entry may yet cancel their trades
+            return leaving
         # Nearly all instructions leave at once, and one check serves for all funds of their trade.
         for same in instruction_table.group_unchanged(connection, references, self._changed_at or 0):
             first = find_instruction(connection, same[0])
@@ -127,10 +131,10 @@ class QueueReview:
             return verdict is _Verdict.LEAVE
         if withdraw_queued(connection, network, sp, record):
             return False
-        # This node has just been upgraded, and its own announcement is on the way to the ledger.
-        if list_unable(connection, network, record.institution) == [sp]:
+        # This node's upgrade has just become final, and its announcement is on the way to the ledger.
+        if list_unable(connection, network, record.institution) == [sp] and is_final(connection, sp):
             return False
-        # Another provider takes it for live, and awaits the custodian's answer to its cancellation.
+        # An earlier release takes it for live, and awaits the custodian's answer to its cancellation.
         if record.standing is not Standing.INSTRUCTED:
             return True
         self._blocked[reference] = (client, record.institution)

@@ -14,8 +14,15 @@ from canonical.settlement.instruction import Function
 from canonical.settlement.lifecycle import State
 from node.core.store import attempt_table, delivery_table, instruction_table, outcome_table
 from node.core.store.instruction_table import WITHDRAWN
-from node.pipeline.history.after_restore import find_last_activity
+from node.pipeline.history.after_restore import (
+    QueueReviewState,
+    find_last_activity,
+    read_review,
+    rewind_repeated,
+    save_review,
+)
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import take_dispatches
 from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.attempts import attempt_message
@@ -41,11 +48,20 @@ class DispatchRecovery:
         self._instructor = instructor
 
     def finish(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Drop the repetitions that are needless or unsafe, and reopen unpublished decisions."""
-        self._instructor.gate.reset()
+        """Reopen unpublished decisions, and review the first portion of the queued messages."""
         _revoke_unpublished(connection, sp)
-        outage = find_last_activity(connection, sp)
-        for reference, outcome in delivery_table.list_queued(connection):
+        upto, outage = delivery_table.last_number(connection), find_last_activity(connection, sp)
+        save_review(connection, QueueReviewState(0, upto, outage))
+        self.continue_review(connection)
+
+    def continue_review(self, connection: sqlite3.Connection) -> None:
+        """Drop the repetitions that are needless or unsafe among the next portion of queued messages."""
+        state = read_review(connection)
+        assert state is not None, "`finish` has begun it"
+        self._instructor.gate.reset()
+        portion, outage = workload.REVIEW_PORTION, state.outage
+        rows = delivery_table.list_queued_between(connection, state.after, state.upto, portion)
+        for reference, outcome in dict.fromkeys((reference, outcome) for _, reference, outcome in rows):
             stored = find_instruction(connection, reference)
             if stored is None:  # its instruction's day is destroyed
                 delivery_table.skip_repetition(connection, reference)
@@ -55,6 +71,8 @@ class DispatchRecovery:
                 which = (stored.institution, stored.trade, reference)
                 review = partial(self._review, connection, stored, reference, outcome, outage)
                 attempt_message(connection, self._deliveries, which, review)
+        save_review(connection, state._replace(after=rows[-1][0]) if len(rows) == portion else None)
+        rewind_repeated(connection)
 
     def _review(
         self,

@@ -420,6 +420,13 @@ def has_fund_ssis(connection: sqlite3.Connection, institution: str) -> bool:
     return bool(fetch_all(connection, query, institution))
 
 
+def list_accounts_ever_proposed(connection: sqlite3.Connection, institution: str) -> set[str]:
+    """Return the safekeeping and cash accounts in an institution's SSIs, past and proposed ones included."""
+    query = """SELECT atom FROM standing_change, json_tree(iif(json_valid(content), content, '{}'))
+        WHERE institution = ? AND key IN ('account', 'cash_account')"""
+    return {account for (account,) in fetch_all(connection, query, institution)}
+
+
 def _read_proposals(connection: sqlite3.Connection, institution: str) -> Iterator[tuple[str, SsiStep]]:
     query = "SELECT id, content FROM standing_change WHERE institution = ? ORDER BY position"
     return _parse_steps(fetch_all(connection, query, institution))

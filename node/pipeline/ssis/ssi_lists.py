@@ -38,6 +38,7 @@ from node.pipeline.tables.ssi_headings import (
     ACCOUNT_AT_GLOBAL,
     BANK_ACCOUNTS,
     FREE_TEXT,
+    OWN_ACCOUNT,
     SECURITIES_ACCOUNT,
 )
 
@@ -68,8 +69,13 @@ class SsiListReader:
     choices: Sequence[tuple[str, str]] = ()
     is_broker: bool = False
 
-    def read_details(self, path: Path, prefix: str = "") -> tuple[StandingDetail, ...]:
-        """Read whole SSIs for a command. prefix: of the fields in its --column. Raises SetupError."""
+    def read_details(
+        self, path: Path, prefix: str = "", *, is_partial: bool = False
+    ) -> tuple[StandingDetail, ...]:
+        """Read whole SSIs for a command. prefix: of the fields in its --column. Raises SetupError.
+
+        is_partial: another list may yet tell two SSIs for the same trades apart.
+        """
         rows = self.read_rows(path, read_list_file(path, SetupError), describe_column_option(prefix))
         for _, cells in rows:
             # A custodian in the depository's country needs no other bank there, so it is the agent itself.
@@ -79,16 +85,7 @@ class SsiListReader:
             details = parse_ssi_rows(rows)
         except SsiFieldsError as error:
             raise SetupError(f"{path}, {error}") from error
-
-        unique: dict[object, StandingDetail] = {}
-        for one in details:
-            # Of two different SSIs for the same trades and date, either may be meant. A repeat counts once.
-            first = unique.setdefault((one.keys, one.since), one)
-            if first != one:
-                funds = one.account or "all funds"
-                text = f"two SSIs for {funds} apply to the same trades from {one.since} on"
-                raise SetupError(f"{path}: {text}: keep one")
-        return tuple(unique.values())
+        return details if is_partial else drop_repeats(details, str(path))
 
     def list_columns(self, raw: bytes) -> list[tuple[SampleColumn, str]]:
         """List the filled columns, each with its field; that is empty where the user must decide."""
@@ -307,6 +304,17 @@ class SsiListReader:
         return []
 
 
+def drop_repeats(details: Sequence[StandingDetail], source: str) -> tuple[StandingDetail, ...]:
+    """Return each SSI once. source: names their files in errors. Raises SetupError."""
+    unique: dict[object, StandingDetail] = {}
+    for one in details:
+        # Of two different SSIs for the same trades and date, either may be meant. A repeat counts once.
+        if unique.setdefault((one.keys, one.since), one) != one:
+            text = f"two SSIs for {one.account or 'all funds'} apply to the same trades from {one.since} on"
+            raise SetupError(f"{source}: {text}: keep one")
+    return tuple(unique.values())
+
+
 def describe_unsent_numbers(details: Sequence[StandingDetail]) -> list[CodedText]:
     """Warn of each participant number that an instruction omits, because it names the agent by BIC."""
     notes = list[CodedText]()
@@ -365,7 +373,7 @@ def _list_unclear_accounts(table: ListColumns) -> Iterator[SampleColumn]:
     unclear = list(BANK_ACCOUNTS.values())
     # With two banks, the account at the agent, or a bare "A/C No", may be the owner's or the custodian's.
     if has_two_banks:
-        unclear += (ACCOUNT_AT_AGENT, _BARE_ACCOUNT)
+        unclear += (ACCOUNT_AT_AGENT, OWN_ACCOUNT, _BARE_ACCOUNT)
     # An account at a global custodian that the table does not name would be instructed at the agent.
     if "custodian" not in fields:
         unclear.append(ACCOUNT_AT_GLOBAL)

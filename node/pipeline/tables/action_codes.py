@@ -37,6 +37,10 @@ _PLAIN_ACTIONS = {  # not REPLACED or REVERSED, which may mark the old row or th
     }.items()
     for word in words.split()
 }
+_ABBREVIATIONS = {
+    **dict.fromkeys(("COR", "AMN", "MOD", "UPD", "CHG", "REPC"), "amend"),
+    **dict.fromkeys(("CAN", "CNL", "CNC", "XCL", "DEL"), "cancel"),
+}
 _SHORT_SIDES = {
     **dict.fromkeys(("SS", "SELLSHORT", "SHORTSELL", "SHORTSALE", "SOLDSHORT", "SELLSHORTEXEMPT"), "sell"),
     **dict.fromkeys(("BC", "BUYCOVER", "BUYTOCOVER", "COVERSHORT"), "buy"),
@@ -78,6 +82,17 @@ def infer_action_codes(column: SampleColumn) -> ActionCodes:
 def read_action_word(text: str) -> str:
     """Return "new", "amend" or "cancel" for a word that has this meaning in every system; else empty."""
     return _PLAIN_ACTIONS.get(text.upper(), "")
+
+
+def guess_action_word(text: str) -> str:
+    """Return the action that a word or its usual abbreviation suggests; else empty."""
+    suggested = "cancel" if is_cancelled(text) else "amend" if _is_amended(text) else ""
+    return read_action_word(text) or read_action_abbreviation(text) or suggested
+
+
+def read_action_abbreviation(text: str) -> str:
+    """Return the action of an abbreviation such as COR or CAN, which may also stand for another word."""
+    return _ABBREVIATIONS.get(text.upper(), "")
 
 
 def read_short_side(text: str, *, is_side_column: bool = False) -> str:

@@ -1,6 +1,6 @@
 """Works out a row's commission, tax and net amount, and checks the amounts that it states against them."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -136,14 +136,14 @@ def check_amounts(
     checks = [(GROSS, computed)] if GROSS in stated else []
     checks += [(NET, abs(net))] if NET in stated else []
     for name, expected in checks if not found else ():
-        finding = Finding(
-            f"{label_of(name).removeprefix('means_fund_')}_differs",
-            row.line,
-            layout.column(name),
-            {"stated": stated[name], "expected": expected},
-        )
         usual, most = _tolerances(row, figures, name, stated)
         if abs(stated[name] - expected) > usual:
+            finding = Finding(
+                f"{label_of(name).removeprefix('means_fund_')}_differs",
+                row.line,
+                layout.column(name),
+                {"stated": stated[name], "expected": expected},
+            )
             # Amounts that are sent get the release check's bound, once they are in a valid message.
             is_error = abs(stated[name] - expected) > most and not (figures.is_sent and most)
             (found if is_error else warnings).append(finding)
@@ -215,7 +215,7 @@ def _add_up(side: str, amounts: Mapping[str, Decimal]) -> Decimal:
     by_name = dict[str, Decimal]()
     for meaning, amount in amounts.items():
         name = AMOUNTS[meaning].name
-        by_name[name] = total((by_name.get(name, _ZERO), amount))
+        by_name[name] = total((by_name[name], amount)) if name in by_name else amount
     return add_up_net(Side(side), by_name)
 
 
@@ -237,7 +237,7 @@ def _is_cost(layout: Layout, meaning: str) -> bool:
     return layout.positive_meanings.isdisjoint((meaning, COMMISSION)) and layout.form.ask(question) == "yes"
 
 
-def _ask_tax(layout: Layout, figures: RowBasis, *, is_added: bool = False) -> str:
+def _ask_tax(layout: Layout, figures: RowBasis, *, is_added: Callable[[], bool] = bool) -> str:
     """Return how a row's commission is taxed. A market without the tax needs no answer."""
     if not layout.tax_columns and figures.covering.tax_rate == 0 and not figures.covering.unusable:
         return NO_TAX
@@ -248,27 +248,34 @@ def _ask_tax(layout: Layout, figures: RowBasis, *, is_added: bool = False) -> st
 
 def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
     """Return the commission without tax, and the tax."""
-    commission, is_taxed = stated[COMMISSION], figures.covering.rules.taxes_fee
-    fees = total(stated[one] for one in stated if one in FEES and is_taxed(FeeKind(FEES[one])))
-    taxed = {
-        GROSS: figures.current_quantity * figures.terms[PRICE],
-        TAX: figures.tax_on(total((commission, fees))),
-        **stated,
-    }
-    is_added = taxed[TAX] > 1 and _add_up(figures.terms[SIDE], taxed) == stated.get(
-        NET
-    )  # one yen may be rounding
-    treatment = _ask_tax(layout, figures, is_added=is_added)
+    commission = stated[COMMISSION]
+    treatment = _ask_tax(layout, figures, is_added=lambda: _proves_added_tax(figures, stated))
     if _get_tax_meaning(layout) == OTHER_TAX:
         return _split_unknown_tax(layout, figures, stated, is_included=treatment == TAX_INCLUDED)
     if treatment != TAX_INCLUDED:
-        return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else taxed[TAX])}
+        return {TAX: stated.get(TAX, _ZERO) if treatment == NO_TAX else _find_added_tax(figures, stated)}
     if TAX in stated:
         return {COMMISSION: commission - stated[TAX]}
     unit = Decimal(1).scaleb(-figures.decimals)
     tax = figures.tax_on(EXACT.divide(commission, 1 + figures.tax_rate))
     tax = next((one for one in (tax, tax - unit, tax + unit) if figures.tax_on(commission - one) == one), tax)
     return {COMMISSION: commission - tax, TAX: tax}
+
+
+def _proves_added_tax(figures: RowBasis, stated: Mapping[str, Decimal]) -> bool:
+    """Tell whether the net amount has a tax on top of the commission. One yen may be rounding."""
+    tax = _find_added_tax(figures, stated)
+    taxed = {GROSS: figures.current_quantity * figures.terms[PRICE], TAX: tax, **stated}
+    return tax > 1 and _add_up(figures.terms[SIDE], taxed) == stated.get(NET)
+
+
+def _find_added_tax(figures: RowBasis, stated: Mapping[str, Decimal]) -> Decimal:
+    """Return the stated tax, or else that on the commission and the taxed fees."""
+    if TAX in stated:
+        return stated[TAX]
+    is_taxed = figures.covering.rules.taxes_fee
+    fees = total(stated[one] for one in stated if one in FEES and is_taxed(FeeKind(FEES[one])))
+    return figures.tax_on(total((stated[COMMISSION], fees)))
 
 
 def _get_tax_meaning(layout: Layout) -> str:

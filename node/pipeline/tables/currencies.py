@@ -6,8 +6,8 @@ prices in GBP, ZAR or ILS are in pence or cents.
 """
 
 import re
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from typing import Final, TypeAlias
 
 from adapters.formats.delimited.cell_values import is_blank, read_number
 from adapters.formats.delimited.grid import GridRow
@@ -20,13 +20,11 @@ from node.pipeline.tables.column_guess import CURRENCY
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
-    AMOUNTS,
     GROSS,
     NET,
     PRICE,
     SETTLEMENT_AMOUNT,
     SETTLEMENT_CURRENCY,
-    is_quantity,
 )
 from node.pipeline.tables.questions import Option, Question, Scope, options_of
 from node.pipeline.tables.units import AS_WRITTEN, MINOR
@@ -37,21 +35,24 @@ _ONE_CURRENCY: Final = {"JP": "JPY", "US": "USD"}  # other countries' ISINs are 
 _PRICE_WORD: Final = re.compile(r"price|kurs|単価|価格", re.IGNORECASE)
 _OPTIONS: Final = tuple(Option(code, "", code) for code in dict.fromkeys((*_COMMON, *sorted(MINOR_UNITS))))
 
+CurrencyMarks: TypeAlias = Sequence[tuple[int, str]]
+"""Each currency that a row's cells, their formats or their headers state, with the column."""
 
-def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | Finding:
+
+def currency_of(layout: Layout, row: GridRow, marks: CurrencyMarks, isin: str, listed: str) -> str | Finding:
     """Return a row's currency, or the cell that contradicts it.
 
     A row that states none has `listed`, its security's, or else is asked about.
     """
-    stated = [(index, _major(layout, index, code)) for index, code in _stated_in(layout, row)]
+    stated = [(index, _major(layout, index, code)) for index, code in marks]
     exact = [(index, code) for index, code in stated if code not in (DOLLAR, SEVERAL)]
     for index, code in exact:
         if code not in MINOR_UNITS:
             return Finding("pence" if code in MINOR_PRICE_UNITS else "unknown_currency", row.line, index)
 
-    is_stated_minor = _states_minor_unit(layout, row)
+    is_stated_minor = _states_minor_unit(layout, marks)
     # The row says both pence and pounds of its price, which may thus be a hundred times too large.
-    if is_stated_minor and _price_has_major_unit(layout, row):
+    if is_stated_minor and _price_has_major_unit(layout, marks):
         return Finding("pence", row.line, layout.column(PRICE))
     in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
     titles = _read_titles(layout, in_minor_unit=in_minor_unit)
@@ -65,8 +66,8 @@ def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | F
     else:
         if _states_other_currency(layout, row, listed):
             listed = ""  # the row's only currency may be that of its price
-        marks = {*titles, *(code for _, code in stated)}
-        currency = _choose(layout, marks, next(iter(titles.values()), ""), isin, listed)
+        codes = {*titles, *(code for _, code in stated)}
+        currency = _choose(layout, codes, next(iter(titles.values()), ""), isin, listed)
 
     for index, code in stated:
         if currency and not _allows_currency(code, currency):
@@ -74,11 +75,9 @@ def currency_of(layout: Layout, row: GridRow, isin: str, listed: str) -> str | F
     return currency
 
 
-def _price_has_major_unit(layout: Layout, row: GridRow) -> bool:
+def _price_has_major_unit(layout: Layout, marks: CurrencyMarks) -> bool:
     """Tell whether the price's own cell, format or header names a currency, such as GBP."""
-    return any(
-        layout.meanings[index] == PRICE and code in MINOR_UNITS for index, code in _stated_in(layout, row)
-    )
+    return any(layout.meanings[index] == PRICE and code in MINOR_UNITS for index, code in marks)
 
 
 def _read_titles(layout: Layout, *, in_minor_unit: bool) -> dict[str, str]:
@@ -108,9 +107,9 @@ def _allows_currency(mark: str, currency: str) -> bool:
     return mark in (currency, SEVERAL) or (mark == DOLLAR and currency[2] == "D")
 
 
-def find_stated_currency(layout: Layout, row: GridRow) -> str:
+def find_stated_currency(layout: Layout, marks: CurrencyMarks) -> str:
     """Return the first currency that a row's cells, formats or headers name; else empty."""
-    stated = (_major(layout, index, code) for index, code in _stated_in(layout, row))
+    stated = (_major(layout, index, code) for index, code in marks)
     return next((code for code in stated if code in MINOR_UNITS), "")
 
 
@@ -119,22 +118,24 @@ def ask_currency_of_code(layout: Layout, code: str) -> str:
     return layout.form.ask(Question("currency_of_code", code, _OPTIONS))
 
 
-def is_price_in_minor_unit(layout: Layout, row: GridRow, currency: str, *, is_bond: bool) -> bool:
+def is_price_in_minor_unit(
+    layout: Layout, row: GridRow, marks: CurrencyMarks, currency: str, *, is_bond: bool
+) -> bool:
     """Tell whether a row's price is in pence or cents. One column may hold the prices of several markets."""
-    if _states_minor_unit(layout, row):
+    if _states_minor_unit(layout, marks):
         return True
     if is_bond or not currency:
         return False
     is_chosen, is_usual = layout.units[layout.columns[PRICE][0]].is_minor, currency in QUOTED_IN_MINOR_UNITS
-    if is_chosen == is_usual or (is_usual and _shows_price_unit(layout, row)):
+    if is_chosen == is_usual or (is_usual and _shows_price_unit(layout, row, marks)):
         return is_chosen
     options = (Option(AS_WRITTEN, "", currency), *options_of("price_unit", MINOR))
     return layout.form.ask(Question("price_unit", currency, options)) == MINOR
 
 
-def _shows_price_unit(layout: Layout, row: GridRow) -> bool:
+def _shows_price_unit(layout: Layout, row: GridRow, marks: CurrencyMarks) -> bool:
     """Tell whether a price has its own currency, or an amount checks it. Pence often stand beside "GBP"."""
-    stating = {layout.meanings[index] for index, _ in _stated_in(layout, row)}
+    stating = {layout.meanings[index] for index, _ in marks}
     titles = [note for note in layout.notes if note.hints.currency]
     if PRICE in stating or any(one.hints.currency == PENCE or _PRICE_WORD.search(one.text) for one in titles):
         return True
@@ -144,9 +145,8 @@ def _shows_price_unit(layout: Layout, row: GridRow) -> bool:
     return bool(stating or titles) and not all(is_blank(cell.text) for cell in amounts)
 
 
-def _states_minor_unit(layout: Layout, row: GridRow) -> bool:
-    codes = (code for index, code in _stated_in(layout, row) if layout.meanings[index] in (CURRENCY, PRICE))
-    return any(code in MINOR_PRICE_UNITS for code in codes)
+def _states_minor_unit(layout: Layout, marks: CurrencyMarks) -> bool:
+    return any(layout.meanings[at] in (CURRENCY, PRICE) for at, code in marks if code in MINOR_PRICE_UNITS)
 
 
 def settlement_currency_of(layout: Layout, row: GridRow) -> str | Finding:
@@ -182,18 +182,22 @@ def _read_code(text: str) -> str:
 
 def _beside_number(layout: Layout, row: GridRow, index: int) -> Iterator[str]:
     cell = row.cells[index]
-    number = read_number(cell, layout.decimal_mark)
+    number = None if cell.text.isdecimal() else read_number(cell, layout.decimal_mark)
     own = (number.currency if number else "", find_format_hints(cell.number_format).currency)
     return filter(None, (layout.hints(index).currency, *own))
 
 
-def _stated_in(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
-    """Yield each currency that a row's cells, their formats or their headers state, with the column."""
+def list_currency_marks(layout: Layout, row: GridRow) -> CurrencyMarks:
+    """List the currencies that a row states: in its own column first, then beside its figures."""
+    marks = [
+        (index, code)
+        for index in layout.figure_columns
+        if row.cells[index].text
+        for code in _beside_number(layout, row, index)
+    ]
     if (index := layout.column(CURRENCY)) is not None and (text := row.cells[index].text):
-        yield index, _read_code(text)
-    for index, meaning in layout.meanings.items():
-        if row.cells[index].text and (meaning == PRICE or meaning in AMOUNTS or is_quantity(meaning)):
-            yield from ((index, code) for code in _beside_number(layout, row, index))
+        marks.insert(0, (index, _read_code(text)))
+    return marks
 
 
 def _choose(layout: Layout, marks: set[str], title: str, isin: str, listed: str) -> str:

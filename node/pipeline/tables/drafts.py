@@ -7,6 +7,8 @@ from datetime import date
 from decimal import Decimal
 from typing import Any, Final, cast
 
+from pydantic import ValidationError
+
 from adapters.mapping.canonical_errors import validate_document
 from adapters.mapping.free_text import sanitize_remark
 from adapters.mapping.paths import Tree
@@ -444,13 +446,16 @@ def _list_row_bases(
 ) -> list[tuple[Row, RowBasis]]:
     """Pair each row with the quantity and the rules from which its amounts follow."""
     bases = list[tuple[Row, RowBasis]]()
-    codes = {id(row): code for row, code, _ in draft.shares}
+    codes, shares = dict[int, str](), defaultdict[int, list[Decimal]](list)
+    for row, code, share in draft.shares:
+        codes[id(row)] = code
+        shares[id(row)].append(share)
     for row in draft.rows:
         fund_rules = narrow_to_fund(rules, layout.known.directory, document, {"code": codes.get(id(row))})
         # The amounts of a trade's only row, or of a row without shares, are those of the whole block.
         quantity = document["block"]["quantity"]
         if len(draft.rows) > 1:
-            quantity = total(share for source, _, share in draft.shares if source is row) or quantity
+            quantity = total(shares[id(row)]) or quantity
         bases.append((row, RowBasis(quantity, draft.terms, fund_rules, is_sent=False)))
     return bases
 
@@ -484,14 +489,18 @@ def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ..
     messages, problems = list[Message](), dict[tuple[str, str], Problem]()
     for kind in KINDS[layout.known.own.role][: 1 + ("funds" in document)]:
         own = {name: value for name, value in document.items() if name in CLASSES[kind].model_fields}
-        faults = list(validate_document(kind, own))
-        for place, rule, text in faults:
-            path = place.replace("/", ".")
-            problems[path.replace("funds.", "allocations."), text] = Problem(
-                field=path, path=path, rule=rule, text=text
-            )
-        if not faults:
-            messages.append(cast("Message", CLASSES[kind].model_validate(own)))
+        # The messages share these objects, so that their codes are resolved once.
+        shared = {name: getattr(one, name) for one in messages for name in ("broker", "investor", "terms")}
+        try:
+            messages.append(cast("Message", CLASSES[kind].model_validate(own | shared)))
+        except ValidationError:
+            if not (faults := list(validate_document(kind, own))):
+                raise
+            for place, rule, text in faults:
+                path = place.replace("/", ".")
+                problems[path.replace("funds.", "allocations."), text] = Problem(
+                    field=path, path=path, rule=rule, text=text
+                )
     draft.errors += (draft.locate(layout, problem) for problem in problems.values())
     return () if problems else tuple(messages)
 

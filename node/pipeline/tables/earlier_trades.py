@@ -144,7 +144,7 @@ def _classify_change(
     states_old_funds = _is_in_history(rows, current) or (is_expected and rows.start != AMEND)
     if not states_old_funds and (omitted := rows.expected[0].list_omitted_funds(current.figures)):
         return Verdict(mark, Fit.OMITS_FUND, [current], {"fund": omitted[0]})
-    if sent.find_agreed_reference(current) != current.reference:
+    if sent.must_await_consent(current):
         return Verdict(mark, Fit.AWAITS_CONSENT, [current])
     if not is_expected:
         return Verdict(mark, Fit.OTHER_HISTORY, [current])

@@ -31,6 +31,7 @@ from adapters.formats.delimited.hints import (
 )
 from adapters.formats.delimited.leftovers import find_header_leftover
 from adapters.formats.delimited.table import Table, TableColumn, column_letter
+from adapters.mapping.human_input import is_ditto
 from canonical.message import Role
 from canonical.problems import shortened
 from node.pipeline.tables.amounts import is_row_balanced
@@ -50,12 +51,14 @@ from node.pipeline.tables.meanings import (
     ACCOUNT,
     ACCRUED,
     ALLOCATION_ID,
+    AMOUNTS,
     BLOCK_QUANTITY,
     COMMISSION,
     GROSS,
     IGNORED,
     MEANINGS,
     NET,
+    OF_TRADE,
     ORDER,
     OTHER_TAX,
     PRICE,
@@ -137,8 +140,12 @@ class Layout:
 
     def column(self, meaning: str) -> int | None:
         """Return the first column with a meaning; None where there is none."""
-        meaning = UNOWNED_ORDER if meaning == ORDER and ORDER not in self.columns else meaning
-        return self.columns.get(meaning, [None])[0]
+        return self._first_columns.get(meaning)
+
+    @cached_property
+    def _first_columns(self) -> dict[str, int]:
+        first = {meaning: columns[0] for meaning, columns in self.columns.items()}
+        return {ORDER: first[UNOWNED_ORDER], **first} if UNOWNED_ORDER in first else first
 
     def find_unit(self, index: int, cell: GridCell) -> Unit:
         """Return a figure's unit: the one that its own stripped text states, or else its column's."""
@@ -197,6 +204,34 @@ class Layout:
         """The values of the currency column."""
         columns = self.columns.get(CURRENCY, ())
         return frozenset(row.cells[index].text for index in columns for row in self.table.trade_rows)
+
+    @cached_property
+    def trade_columns(self) -> tuple[int, ...]:
+        """The columns in which all rows of one trade agree."""
+        return tuple(at for at, one in self.meanings.items() if one in OF_TRADE)
+
+    @cached_property
+    def figure_columns(self) -> tuple[int, ...]:
+        """The columns of prices, amounts and quantities, which may state the trade's currency."""
+        return tuple(
+            at for at, one in self.meanings.items() if one == PRICE or one in AMOUNTS or is_quantity(one)
+        )
+
+    @cached_property
+    def cancel_words(self) -> dict[str, str]:
+        """The texts in the trade rows that have a word such as "cancelled", each with that word."""
+        return {text: word for text in self._words if (word := find_cancel_word(text))}
+
+    @cached_property
+    def has_ditto_marks(self) -> bool:
+        """Whether any cell in the trade rows repeats the one above it."""
+        return any(map(is_ditto, self._words))
+
+    @cached_property
+    def _words(self) -> list[str]:
+        """The distinct texts in the trade rows, apart from whole numbers."""
+        texts = {cell.text for row in self.table.trade_rows for cell in row.cells}
+        return [text for text in texts if not text.isdecimal()]
 
     @cached_property
     def fund_columns(self) -> dict[int, str]:
@@ -348,7 +383,7 @@ class Layout:
         """The decimal mark of numbers that are stored as text."""
         columns = [index for index, meaning in self.meanings.items() if is_numeric(meaning)]
         cells = (row.cells[index] for row in self.table.trade_rows for index in columns)
-        texts = [cell.text for cell in cells if not cell.is_number]
+        texts = [cell.text for cell in cells if not (cell.is_number or cell.text.isdecimal())]
         readers = {mark: partial(read_number_text, mark=mark) for mark in (POINT, COMMA)}
         counted = (index for index in columns if is_quantity(self.meanings[index]))
         cells = (row.cells[index] for index in counted for row in self.table.trade_rows)
@@ -470,17 +505,17 @@ class Layout:
         """The column of the consumption tax, or else those of taxes of unknown kind, which may hold it."""
         return self.columns.get(TAX) or self.columns.get(OTHER_TAX, [])
 
-    def tax_treatment(self, market: str, *, is_added: bool) -> str:
+    def tax_treatment(self, market: str, *, is_added: Callable[[], bool]) -> str:
         """Return whether a market's consumption tax is added to the commission, included, or not charged.
 
         With a tax column, the answer describes the layout, and holds for all markets.
-        is_added: a net amount proves that. It cannot tell an included tax from none.
+        is_added: tells whether a net amount proves that. It cannot tell an included tax from none.
         """
         market = "" if self.tax_columns else market
         if (index := self.column(COMMISSION)) is None:
             return TAX_ADDED
         if market not in self._tax_questions:
-            self._tax_questions[market] = self._build_tax_question(market, index, is_added=is_added)
+            self._tax_questions[market] = self._build_tax_question(market, index, is_added=is_added())
         return self.form.ask(self._tax_questions[market])
 
     def _build_tax_question(self, market: str, index: int, *, is_added: bool) -> Question:

@@ -95,6 +95,7 @@ class MasterDataLookup:
         self._parties: dict[str, str] = {}
         self._fund_labels: dict[str, dict[str, str]] = {}
         self._funds: dict[str, str] = {}
+        self._ledger_codes: dict[tuple[str | None, str], str] = {}
         self.funds = tuple(one.account.code for one in directory.funds.search(institution))
         in_markets = network.markets and all(
             market_for(network.markets, one.isin, date.max) for one in network.securities
@@ -285,7 +286,9 @@ class MasterDataLookup:
     def find_fund_code(self, code: str, counterparty: str | None) -> str:
         """Return the ledger's code for a fund or its alias in a trade; empty if the fund is unknown."""
         investor = self.own.lei if self.own.role is Role.INVESTOR else counterparty
-        return self.directory.find_fund_code(investor, {"code": code}, self.own.lei)
+        if (key := (investor, code)) not in self._ledger_codes:
+            self._ledger_codes[key] = self.directory.find_fund_code(investor, {"code": code}, self.own.lei)
+        return self._ledger_codes[key]
 
     def own_fund(self, text: str) -> str:
         """Return the ledger's code for one of the institution's own funds; empty for none."""

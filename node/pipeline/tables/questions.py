@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from enum import StrEnum
+from functools import lru_cache
 from typing import NamedTuple
 
 
@@ -50,9 +51,7 @@ class Question:
     @property
     def key(self) -> str:
         """The name of its field in the form, and of its answer in a saved layout."""
-        digest = hashlib.sha256(f"{self.subject}\n{self.evidence}".encode(errors="replace")).hexdigest()
-        column = "" if self.column is None else f"{self.column}x"
-        return f"{self.topic}-{column}{digest[:16]}"
+        return _build_key(self.topic, self.subject, self.evidence, self.column)
 
     @property
     def name(self) -> str:
@@ -67,6 +66,12 @@ class Question:
             return date.fromisoformat(answer).isoformat() == answer
         except ValueError:
             return False
+
+
+@lru_cache(maxsize=64)  # each row repeats a few questions
+def _build_key(topic: str, subject: str, evidence: str, column: int | None) -> str:
+    digest = hashlib.sha256(f"{subject}\n{evidence}".encode(errors="replace")).hexdigest()
+    return f"{topic}-{'' if column is None else f'{column}x'}{digest[:16]}"
 
 
 def options_of(topic: str, *values: str) -> tuple[Option, ...]:

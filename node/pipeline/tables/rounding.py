@@ -41,12 +41,15 @@ def round_net(layout: Layout, row: Row, decimals: int, moved: Decimal, gross: De
     if (index := layout.column(NET)) is None or index not in row.amounts:
         return
     stated = row.amounts[index]
+    is_unrounded = stated != rounded(stated, decimals, Mode.DOWN)
+    if not is_unrounded and not moved:
+        return
     results = _list_results(stated, decimals)
-    if stated != results[Mode.DOWN.value]:
+    if is_unrounded:
         # An unrounded net amount is the sum of the unrounded parts, so it can follow their rounding.
         summed = rounded(abs(stated) + moved, decimals, Mode.HALF_UP).copy_sign(stated)
         amount = _choose(layout, row, index, stated, {_SUM: summed} | results, asks=asks)
-    elif moved and SIDE in row.values:
+    elif SIDE in row.values:
         # The firm has rounded this net amount, so it may already contain the rounding of its parts. It stays,
         # unless it is the total of the unrounded parts, and the firm has declared that it wants their sum.
         if GROSS not in row.values and gross != rounded(gross, decimals, Mode.DOWN):

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from canonical.identifiers import LinkKind
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up, keep_values
-from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
+from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.tables.drafts import KINDS, Draft
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.link_file import LinkFile
@@ -15,6 +15,7 @@ from node.pipeline.tables.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
     BLOCK_QUANTITY,
+    FACTOR,
     GROSS,
     NET,
     ORDER,
@@ -69,6 +70,8 @@ def _outline_draft(layout: Layout, draft: Draft) -> TradeOutline:
         orders=tuple(f"{kind}={terms[ORDER]}" for kind in order_kinds),
         disputed=tuple(name for meaning, name in _DISPUTABLE.items() if meaning in rejected),
         rejected_values=keep_values(_iter_rejected_cells(draft)),
+        currency=terms.get(CURRENCY, ""),
+        factor=terms.get(FACTOR),
     )
 
 

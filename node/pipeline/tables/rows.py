@@ -1,12 +1,12 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
-from functools import cached_property
-from typing import Any, Final
+from functools import cached_property, lru_cache, partial
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from adapters.formats.delimited.cell_values import (
     Number,
@@ -51,10 +51,12 @@ from node.pipeline.tables.column_guess import (
     states_side,
 )
 from node.pipeline.tables.currencies import (
+    CurrencyMarks,
     ask_currency_of_code,
     currency_of,
     find_stated_currency,
     is_price_in_minor_unit,
+    list_currency_marks,
     settlement_currency_of,
 )
 from node.pipeline.tables.documents.checks import check_cells
@@ -121,6 +123,9 @@ _MAY_BE_32NDS: Final = re.compile(r"\d\d['’＇]\d{3}\D*$")  # 110'165, or Swis
 _VERSION: Final = re.compile(r"[vV]?([0-9]{1,18})(?:\.0+)?")
 _DECLARABLE: Final = ("bad_number", "bad_date", "unknown_currency")
 _NO_FUND: Final = "-"
+_SECURITIES_MAX: Final = 1_024  # remembered while one file is read
+_CellReader: TypeAlias = Callable[["Row", int, str], None]
+"""Adds a cell's value or error to its row, given the cell's column and meaning."""
 
 
 @dataclass(slots=True)
@@ -150,6 +155,15 @@ class Row:
         return self.source.line
 
 
+class _StatedSecurity(NamedTuple):
+    """What a row states of its security. names, columns: with the columns of its names and its codes."""
+
+    codes: Sequence[StatedCode]
+    names: Sequence[tuple[int, str]]
+    columns: Mapping[StatedCode, int]
+    facts: StatedFacts
+
+
 def describe_place(layout: Layout, row: Row, values: Mapping[str, Any]) -> Tree:
     """Return the mapped terms that decide a row's market. values: of the row, or of its whole trade."""
     isin, index = values.get(SECURITY, ""), layout.column(MARKET)
@@ -166,21 +180,41 @@ class RowReader:
         self._layout, self._known, self._form = layout, layout.known, layout.form
         self._side_of_minus = ask_side_of_minus(layout)
         self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus or layout.quantity_sides))
+        self._read_columns = [*self._iter_read_columns()]
+        self._quantity_columns = {one: at for one, (at, *_) in layout.columns.items() if is_quantity(one)}
+        self._price_and_charges = {at: one for at, one in layout.meanings.items() if one in (PRICE, *CHARGES)}
+        self._security_columns = [*layout.columns.get(SECURITY, ()), *layout.columns.get(SECURITY_NAME, ())]
+        # A trade's rows name the same security, and so do many trades.
+        securities, remember = self._known.directory.securities, lru_cache(_SECURITIES_MAX)
+        self._read_codes = remember(self._read_codes_and_names)
+        self._resolve = remember(partial(resolve_security, securities))
+        self._find_currency = remember(partial(find_currency, securities))
+
+    def _iter_read_columns(self) -> Iterator[tuple[int, str, _CellReader]]:
+        """Yield each column whose cells are read one by one, with its meaning and their reader."""
+        for index, stated in self._layout.meanings.items():
+            meaning = ORDER if stated == UNOWNED_ORDER and ORDER not in self._layout.columns else stated
+            if is_numeric(meaning):
+                yield index, meaning, self._read_figure
+            elif meaning == VENUE:
+                yield index, meaning, self._read_venue
+            elif meaning in (*self._readers, REFERENCE, EARLIER, ORDER, ALLOCATION_ID):
+                yield index, meaning, self._read_text
 
     def read(self, source: GridRow, action: str = "") -> Row:
         """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
         row, self._form.line = Row(source, errors=[*check_cells(self._layout, source)]), source.line
-        for index, stated in self._layout.meanings.items():
-            meaning = ORDER if stated == UNOWNED_ORDER and ORDER not in self._layout.columns else stated
-            if (value := self._read_cell(row, index, meaning)) is not None:
-                self._store(row, index, meaning, value)
+        for index, meaning, read_cell in self._read_columns:
+            read_cell(row, index, meaning)
         self._read_fund(row)
-        currency = self._read_security(row)
+        marks = list_currency_marks(self._layout, source)
+        currency = self._read_security(row, marks)
         remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
         row.values[REMARKS] = " ".join(filter(None, remarks))
         row.values[ACTION] = action or row.values.get(ACTION, NEW)
         row.is_restated = row.values[ACTION] == NEW and is_restated(self._layout, source)
-        self._apply_column_side(row)
+        if self._layout.quantity_sides:
+            self._apply_column_side(row)
         self._apply_signs(row)
         row.errors += self._terms.apply(row.line, row.values)
         if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
@@ -197,7 +231,7 @@ class RowReader:
         self._confirm_thousands(row)
         self._apply_market_clock(row)
         if PRICE in row.values:
-            self._scale_price(row)
+            self._scale_price(row, marks)
         row.errors += (*self._check_venue(row), *check_unread_cells(self._layout, source, row.values))
         for error in row.errors:
             if error.code in _DECLARABLE and error.column is not None:
@@ -213,16 +247,16 @@ class RowReader:
             and VENUE not in row.values
             and not is_blank(row.source.cells[index].text)
         ):
-            facts = self._read_facts(row)._replace(currency=row.values.get(CURRENCY, ""), country="")
+            facts = self._read_facts(row, row.values.get(CURRENCY, ""))._replace(country="")
             if len(choose_countries(self._known.directory.securities, isin, facts)) > 1:
                 yield Finding("unknown_venue", row.line, index)
 
     def _confirm_thousands(self, row: Row) -> None:
         """Ask about a price or charge that may be a thousand times too large, once for each currency."""
         currency = row.values.get(CURRENCY, "")
-        for index, meaning in self._layout.meanings.items() if MINOR_UNITS.get(currency) else ():
+        for index, meaning in self._price_and_charges.items() if MINOR_UNITS.get(currency) else ():
             cell = row.source.cells[index]
-            if meaning in (PRICE, *CHARGES) and self._layout.may_be_decimal(cell, meaning):
+            if self._layout.may_be_decimal(cell, meaning):
                 question = Question(
                     "thousands", currency, options_of("thousands", "yes", "no"), example=cell.text
                 )
@@ -242,17 +276,6 @@ class RowReader:
                 row.errors.append(Finding("night_session", row.line, index))
             elif day != moment.date() and (meaning == SETTLEMENT_DATE or moment.utcoffset()):
                 row.errors.append(Finding("other_day", row.line, index))
-
-    def _store(self, row: Row, index: int, meaning: str, value: Any) -> None:
-        if meaning in AMOUNTS and self._layout.find_unit(index, row.source.cells[index]).basis:
-            row.rates[index] = value
-            return
-        if meaning in AMOUNTS:
-            row.amounts[index] = value
-        if meaning in row.values and meaning in (*FEES, QUANTITY):
-            row.values[meaning] += value
-        else:
-            row.values[meaning] = value
 
     def _apply_column_side(self, row: Row) -> None:
         """Take the side from the quantity column that is filled, where each side has one."""
@@ -278,7 +301,7 @@ class RowReader:
         else:
             row.values[ACCOUNT] = code
 
-    def _scale_price(self, row: Row) -> None:
+    def _scale_price(self, row: Row, marks: CurrencyMarks) -> None:
         """Apply the units that differ from row to row: a bond's percent, and pence."""
         index, isin = self._layout.columns[PRICE][0], row.values.get(SECURITY, "")
         cell, kind = row.source.cells[index], self._known.kind_of(isin)
@@ -287,7 +310,7 @@ class RowReader:
         if not is_bond and row.values.get(FACTOR) == 0:  # a system's way to write none
             del row.values[FACTOR]
         row.in_minor_unit = is_price_in_minor_unit(
-            self._layout, row.source, row.values.get(CURRENCY, ""), is_bond=is_bond
+            self._layout, row.source, marks, row.values.get(CURRENCY, ""), is_bond=is_bond
         )
         row.values[PRICE] = (row.values[PRICE] * row.price_unit).scaleb(-2 * row.in_minor_unit)
         if isin and row.price_unit != PERCENT and read_thirty_seconds(cell.text):
@@ -297,21 +320,22 @@ class RowReader:
         elif row.price_unit == PERCENT and kind is not None and not kind.is_bond:
             row.errors.append(Finding("not_a_bond", row.line, index))
 
-    def _read_cell(self, row: Row, index: int, meaning: str) -> object:
+    def _read_venue(self, row: Row, index: int, meaning: str) -> None:
+        if venue := read_venue(row.source.cells[index].text):
+            row.values[meaning] = venue
+
+    def _read_text(self, row: Row, index: int, meaning: str) -> None:
         cell = row.source.cells[index]
-        if is_numeric(meaning):
-            return self._read_number(row, index, meaning)
-        if meaning == VENUE:
-            return read_venue(cell.text) or None
-        if is_blank(cell.text) or meaning not in (*self._readers, REFERENCE, EARLIER, ORDER, ALLOCATION_ID):
-            return None
+        if is_blank(cell.text):
+            return
         code, read = self._readers.get(meaning, ("", str))
         value = (
             None if cell.error or self._layout.declarations[index].breaks_pattern(cell) else read(cell.text)
         )
         if not value:
             row.errors.append(Finding("unreliable" if cell.error else code, row.line, index))
-        return None if not value or (meaning, value) == (SIDE, CANCEL) else value
+        elif meaning != SIDE or value != CANCEL:
+            row.values[meaning] = value
 
     @cached_property
     def _readers(self) -> dict[str, tuple[str, Any]]:
@@ -325,10 +349,23 @@ class RowReader:
             VERSION: ("bad_number", _read_version),
         }
 
-    def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
+    def _read_figure(self, row: Row, index: int, meaning: str) -> None:
+        unit = self._layout.find_unit(index, row.source.cells[index])
+        if (value := self._read_number(row, index, meaning, unit)) is None:
+            return
+        if meaning in AMOUNTS and unit.basis:
+            row.rates[index] = value
+            return
+        if meaning in AMOUNTS:
+            row.amounts[index] = value
+        if meaning in row.values and meaning in (*FEES, QUANTITY):
+            row.values[meaning] += value
+        else:
+            row.values[meaning] = value
+
+    def _read_number(self, row: Row, index: int, meaning: str, unit: Unit) -> Decimal | None:
         """Return a figure times its unit; None if it is absent or faulty. `_scale_price` scales a price."""
         cell = row.source.cells[index]
-        unit = self._layout.find_unit(index, cell)
         if meaning == PRICE and (price := read_thirty_seconds(cell.text)):
             return price
         if is_blank(cell.text):  # a dash states an amount of zero, but an empty cell states nothing
@@ -378,10 +415,30 @@ class RowReader:
         [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
         return infer_action_codes(SampleColumn("", column.name, column.values))
 
-    def _read_security(self, row: Row) -> str | Finding:
+    def _read_security(self, row: Row, marks: CurrencyMarks) -> str | Finding:
         """Identify the security by all its codes, and check its names. Return the row's currency."""
-        facts = self._read_facts(row)
-        codes, names = self._read_codes_and_names(row, facts)
+        facts = self._read_facts(row, find_stated_currency(self._layout, marks))
+        texts = tuple(row.source.cells[index].text for index in self._security_columns)
+        codes, names, stated, facts = self._read_codes(texts, facts)
+        currency = self._resolve_codes(row, marks, stated, facts)
+        if SECURITY in row.values:
+            for index, name in names:
+                self._check_name(row, index, name, codes)
+        return currency
+
+    def _read_codes_and_names(self, texts: Sequence[str], facts: StatedFacts) -> _StatedSecurity:
+        """Read the texts of a row's `_security_columns`. A cell may have both a code and a name."""
+        columns, cells = self._layout.columns, dict(zip(self._security_columns, texts, strict=True))
+        code_columns = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index])]
+        name_columns = [index for index in columns.get(SECURITY_NAME, ()) if cells[index]]
+        if name_columns and not code_columns:  # the first name must then identify the security
+            code_columns = [name_columns.pop(0)]
+        codes = dict[int, StatedCode]()
+        names = [(index, cells[index]) for index in name_columns]
+        for index in code_columns:
+            codes[index], name = self._known.read_code(cells[index], facts)
+            if name:
+                names.append((index, name))
         stated = {
             code._replace(market="GB") if index in self._london_columns else code: index
             for index, code in codes.items()
@@ -389,32 +446,11 @@ class RowReader:
         if self._layout.suggests_bonds and not facts.product and any(code.scheme == ISIN for code in stated):
             facts = facts._replace(product="bond")  # a ticker beside the ISIN may be the issuer's
         if names:
-            # The first name may choose among the codes' candidates. One that fits none is checked below.
+            # The first name may choose among the codes' candidates. One that fits none is checked later.
             named = facts._replace(name=names[0][1])
-            if resolve_security(self._known.directory.securities, list(stated), named).isin:
+            if self._resolve(tuple(stated), named).isin:
                 facts = named
-        currency = self._resolve_codes(row, stated, facts)
-        if SECURITY in row.values:
-            for index, name in names:
-                self._check_name(row, index, name, list(codes.values()))
-        return currency
-
-    def _read_codes_and_names(
-        self, row: Row, facts: StatedFacts
-    ) -> tuple[dict[int, StatedCode], list[tuple[int, str]]]:
-        """Return the codes and the names of a row's security, with their columns. A cell may have both."""
-        columns, cells = self._layout.columns, row.source.cells
-        code_columns = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
-        name_columns = [index for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
-        if name_columns and not code_columns:  # the first name must then identify the security
-            code_columns = [name_columns.pop(0)]
-        codes = dict[int, StatedCode]()
-        names = [(index, cells[index].text) for index in name_columns]
-        for index in code_columns:
-            codes[index], name = self._known.read_code(cells[index].text, facts)
-            if name:
-                names.append((index, name))
-        return codes, names
+        return _StatedSecurity([*codes.values()], names, stated, facts)
 
     def _check_name(self, row: Row, index: int, name: str, codes: Sequence[StatedCode]) -> None:
         """Reject the name of another security, and ask about one that leaves the codes in doubt."""
@@ -431,7 +467,7 @@ class RowReader:
         if is_doubtful:
             self._confirm_name(row, index, name)
 
-    def _read_facts(self, row: Row) -> StatedFacts:
+    def _read_facts(self, row: Row, currency: str) -> StatedFacts:
         def read(meaning: str) -> str:
             index = self._layout.column(meaning)
             return "" if index is None or is_blank(text := row.source.cells[index].text) else text
@@ -440,7 +476,7 @@ class RowReader:
             row.values.get(TRADE_DATE, date.max),
             market=read(MARKET),
             venue=row.values.get(VENUE, ""),
-            currency=find_stated_currency(self._layout, row.source),
+            currency=currency,
             country=read(COUNTRY),
             product=read(PRODUCT),
         )
@@ -449,28 +485,28 @@ class RowReader:
     def _london_columns(self) -> set[int]:
         return {one.index for one in self._layout.table.columns if is_named(one.name, LONDON_CODES)}
 
-    def _resolve_codes(self, row: Row, codes: dict[StatedCode, int], facts: StatedFacts) -> str | Finding:
+    def _resolve_codes(
+        self, row: Row, marks: CurrencyMarks, codes: Mapping[StatedCode, int], facts: StatedFacts
+    ) -> str | Finding:
         """Settle a row's security and currency, which may decide each other. codes: with their columns."""
         securities, chosen = self._known.directory.securities, ""
-        found = resolve_security(securities, list(codes), facts)
+        found = self._resolve(tuple(codes), facts)
         if found.cause in UNDECIDED and not facts.currency:
             chosen = ask_currency_of_code(self._layout, found.faults[0][0].code)
-            found = resolve_security(securities, list(codes), facts._replace(currency=chosen))
+            found = self._resolve(tuple(codes), facts._replace(currency=chosen))
         if isin := found.isin if securities.accepts(found.isin) else "":
             row.values[SECURITY] = isin
         currency = currency_of(
-            self._layout, row.source, isin, chosen or find_currency(securities, found, facts)
+            self._layout, row.source, marks, isin, chosen or self._find_currency(found, facts)
         )
         if isin and isinstance(currency, str) and currency != facts.currency:
-            found = resolve_security(securities, list(codes), facts._replace(currency=currency))
+            found = self._resolve(tuple(codes), facts._replace(currency=currency))
         unknown = [one for one in codes if self._known.is_mistyped(one, isin, facts.day)]
         unknown = unknown or list(found.by[:1] if found.isin != isin else ())
         row.errors += (Finding("unknown_security", row.line, codes[one]) for one in unknown)
         for code, cause in () if unknown else found.faults:
             first, last = sorted((code, found.by[0] if found.by else code), key=lambda one: codes[one])
-            security = self._known.describe_security(
-                resolve_security(securities, [first], facts).isin or isin
-            )
+            security = self._known.describe_security(self._resolve((first,), facts).isin or isin)
             name, values = (
                 _CAUSES.get(cause.code, "unknown_security"),
                 {**cause.parameters, "security": security},
@@ -496,8 +532,8 @@ class RowReader:
         if minus == REVERSES:
             signs = {value < 0 for meaning, value in row.values.items() if is_quantity(meaning) and value}
             minus, row.is_reversal = "", signs == {True} and row.values[ACTION] != CANCEL
-        for meaning, (index, *_) in self._layout.columns.items():
-            if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
+        for meaning, index in self._quantity_columns.items():
+            if not (quantity := row.values.get(meaning)):
                 continue
             row.values[meaning] = abs(quantity)
             side = minus if quantity < 0 else OPPOSITE.get(minus)
@@ -526,11 +562,9 @@ def _find_number_fault(cell: GridCell, number: Number, meaning: str, unit: Unit,
     if meaning == PRICE and _MAY_BE_32NDS.search(cell.text):
         return "bad_number"
     # A cell that is merged across funds does not say whether its figure is each fund's, or their sum.
-    is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK)
-    if cell.merged_from and is_of_fund:
+    if cell.merged_from and meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK):
         return "merged_amount"
     # A percentage needs a column in percent, or of ratios. Pence have the same factor, but are neither.
-    takes_percent = (unit.factor == PERCENT and not unit.is_minor) or unit.basis == OF_BLOCK
-    if is_fraction and not takes_percent:
+    if is_fraction and not ((unit.factor == PERCENT and not unit.is_minor) or unit.basis == OF_BLOCK):
         return "percentage"
     return ""

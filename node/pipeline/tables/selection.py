@@ -20,7 +20,6 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
     ACCOUNT,
     IGNORED,
-    OF_TRADE,
     PRICE,
     REFERENCE,
     SECURITY_NAME,
@@ -121,15 +120,17 @@ def _iter_declared(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
     coded = dict(_iter_coded(layout, row))
     for index in sorted({*layout.declared_statuses, *layout.columns.get(SIDE, ())}):
         text = row.cells[index].written or row.cells[index].text
-        question = build_status_question(name_column(layout.table, index), text)
-        if text and not form.known_answer(question):
-            question = find_any_value_question(layout, index) or question
         is_marked = (
             index == side
             and index not in coded
             and (find_cancel_word(text) or (layout.contract.knows_sample and _AMENDING.search(text)))
         )
-        if is_marked or (index in layout.declared_statuses and form.known_answer(question)):
+        if not is_marked and index not in layout.declared_statuses:
+            continue
+        question = build_status_question(name_column(layout.table, index), text)
+        if text and not form.known_answer(question):
+            question = find_any_value_question(layout, index) or question
+        if is_marked or form.known_answer(question):
             yield index, form.ask(question)
     yield from coded.items()
 
@@ -213,9 +214,12 @@ def _pattern(text: str) -> str:
 
 
 def _is_unlabelled_total(layout: Layout, row: GridRow) -> bool:
+    prices = (row.cells[index] for index in layout.columns.get(PRICE, ()))
+    if row.record or any(cell.text and not cell.merged_from for cell in prices):
+        return False
     cells = ((meaning, row.cells[index]) for index, meaning in layout.meanings.items())
     filled = {meaning for meaning, cell in cells if cell.text and not cell.merged_from} - {IGNORED}
-    if row.record or not filled or PRICE in filled or not all(map(is_numeric, filled)):
+    if not filled or not all(map(is_numeric, filled)):
         return False
     question = Question("bare_total", "", options_of("bare_total", "total", "trade"), example=_show(row))
     return layout.form.ask(question) != "trade"
@@ -225,16 +229,17 @@ def _fill_in(layout: Layout, row: GridRow, above: GridRow | None) -> GridRow:
     """Resolve ditto marks, and repeat a trade's cells in a row that only adds a fund to it."""
     cells = [GridCell() if cell.merged_from == "left" else cell for cell in row.cells]
     if above is not None:
-        cells = [
-            upper if is_ditto(cell.text) else cell for cell, upper in zip(cells, above.cells, strict=True)
-        ]
-        if _continues(layout, cells, above):
+        if layout.has_ditto_marks:
+            pairs = zip(cells, above.cells, strict=True)
+            cells = [upper if is_ditto(cell.text) else cell for cell, upper in pairs]
+        has_gaps = not all(cells[index].text for index in layout.trade_columns)
+        if has_gaps and _continues(layout, cells, above):
             # A complete row without an action may mean that only the fund above is cancelled.
             own = ACTION if _names_trade(layout, cells) and _may_cancel(layout, above) else None
-            for index, meaning in layout.meanings.items():
-                if meaning in OF_TRADE and meaning != own and not cells[index].text:
+            for index in layout.trade_columns:
+                if layout.meanings[index] != own and not cells[index].text:
                     cells[index] = replace(above.cells[index], is_struck=False)
-    return replace(row, cells=tuple(cells))
+    return row if (filled := tuple(cells)) == row.cells else replace(row, cells=filled)
 
 
 def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
@@ -248,7 +253,7 @@ def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
     if not has_quantity and any(_is_other_kind(cells[i], above.cells[i]) for i in list_kind_columns(layout)):
         return False
     has_number = any(cells[i].text for i, meaning in meanings if meaning == REFERENCE)
-    agrees = all(cells[i].text in ("", above.cells[i].text) for i, meaning in meanings if meaning in OF_TRADE)
+    agrees = all(cells[i].text in ("", above.cells[i].text) for i in layout.trade_columns)
     return agrees and (has_number or not _names_trade(layout, cells))
 
 
@@ -269,7 +274,7 @@ def _names_trade(layout: Layout, cells: list[GridCell]) -> bool:
 def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow, declared: Mapping[int, str]) -> str:
     """Ask about a row that may not be meant as a new trade; return the answer, or nothing if it is plain."""
     word = _find_voiding_word(layout, filled, row, declared)
-    is_struck = any(cell.is_struck and cell.text for cell in row.cells)
+    is_struck = any(cell.text for cell in row.cells if cell.is_struck)
     is_sparse = len(texts_of(row)) <= len(layout.meanings) * TOTAL_FILLED_MAX
     if word:
         topic, options = "row_void", options_of("row", SKIP, CANCEL, SEND)
@@ -287,6 +292,8 @@ def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow, declared: Mapp
 
 def _find_voiding_word(layout: Layout, filled: GridRow, row: GridRow, declared: Mapping[int, str]) -> str:
     """Return a row's first word such as "cancelled" in a column that no other question covers."""
+    if not layout.cancel_words:
+        return ""
     covered = {*declared, *layout.columns.get(ACTION, ())}
     # On a link or in a blotter, a status has a saved answer, and a single row can have none.
     if not layout.form.is_attended or layout.contract.is_blotter:
@@ -294,9 +301,7 @@ def _find_voiding_word(layout: Layout, filled: GridRow, row: GridRow, declared: 
     if layout.contract.knows_sample:  # the words in unread cells are asked about as statuses
         covered.update(index for index, _, _ in iter_unread_cells(layout, filled))
     for index, cell in enumerate(row.cells):
-        if not cell.text or index in covered:
-            continue
-        word = find_cancel_word(cell.text)
+        word = "" if index in covered else layout.cancel_words.get(cell.text)
         if word and not is_own_code(layout, row, index):  # a ticker may look like such a word
             return word
     return ""

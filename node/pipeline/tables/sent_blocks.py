@@ -6,6 +6,7 @@ from functools import cached_property
 
 from canonical.contracts.facade import account_key
 from canonical.message import Cancellation, Message
+from node.pipeline.history.drafts import find_draft
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import iter_fund_lines, load_side
@@ -46,6 +47,10 @@ class SentBlock:
             return True
         if not all(one.live for one in records) or (side := load_side(connection, records[0].half)) is None:
             return False
+        # A correction that awaits consent has no lines yet. Only a later request can have changed it.
+        if any(one.asks for one in records):
+            draft = find_draft(connection, side, self._sent.own.role)
+            return draft is not None and draft.requests[-1].raw == records[0].source.raw
         standing = {line.account for one in records for line in iter_fund_lines(connection, side, one.source)}
         return standing == {account_key(one.line.entry.account) for one in self.rows.values()}
 

@@ -14,7 +14,7 @@ from canonical.message import Cancellation, Message, Role
 from canonical.trade import Side, Terms
 from node.consortium.network.network_file import Institution
 from node.pipeline.history.by_reference import find_pending_submissions
-from node.pipeline.history.drafts import find_draft, list_drafts
+from node.pipeline.history.drafts import find_draft, has_drafts, list_drafts
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.history.own_references import find_accepted
 from node.pipeline.history.references import resolve_sent
@@ -127,7 +127,7 @@ class SentTrades:
 
     def follow(self, trade: SentTrade) -> SentTrade | None:
         """Apply the firm's changes that wait for the ledger or for consent; None if they cancel the trade."""
-        seen = {trade.reference, self.find_agreed_reference(trade)}
+        seen = set(self._list_corrected(trade))
         while True:
             requests = [one for name in sorted(seen) for one in self._iter_requests(name, trade.messages[0])]
             if (trade.summary.counterparty, trade.reference) in self.cancelled or any(
@@ -153,13 +153,28 @@ class SentTrades:
 
     def find_agreed_reference(self, trade: SentTrade) -> str:
         """Return a version's reference or, while it awaits consent, that of the agreed version."""
-        first, lei = trade.messages[0], self.own.lei
+        return self._list_corrected(trade)[-1]
+
+    def _list_corrected(self, trade: SentTrade) -> list[str]:
+        """List the references from a version back to the agreed one; only its own if it awaits no consent."""
+        first, names = trade.messages[0], list[str]()
         if not first.replaces:
-            return first.reference
-        if records := resolve_sent(self.connection, lei, first.reference).list_accepted(first):
-            return first.replaces if any(one.asks and one.live for one in records) else first.reference
-        sides = resolve_sent(self.connection, lei, first.replaces).iter_sides(first)
-        return first.replaces if any(one.agreed for one in sides) else first.reference
+            return [first.reference]
+        for cited in resolve_sent(self.connection, self.own.lei, first.reference).iter_corrected(first):
+            names.append(cited.reference)
+            records = cited.list_accepted(first)
+            if records and not any(one.asks and one.live for one in records):
+                is_agreed = len(names) == 1 or any(one.agreed for one in cited.iter_sides(first))
+                return names if is_agreed else names[:1]
+        return names[:1]
+
+    def must_await_consent(self, trade: SentTrade) -> bool:
+        """Tell whether a version awaits consent, and cannot be corrected meanwhile, as before matching/8."""
+        if (agreed := self.find_agreed_reference(trade)) == trade.reference:
+            return False
+        sides = resolve_sent(self.connection, self.own.lei, agreed).iter_sides(trade.messages[0])
+        names = (name for side in sides for name in (side.id, side.other) if name)
+        return not any(has_drafts(self.connection, name) for name in names)
 
     def search(self, figures: TradeFigures, wanted: Callable[[TradeFigures], bool]) -> list[SentTrade]:
         """List the current versions of the wanted trades with some figures' security, side and trade date."""

@@ -21,21 +21,31 @@ _GLOBAL: Final = "globalcustodian グローバルカストディアン"
 _ACCOUNT: Final = "account accountno ac acno 口座 口座番号"
 
 
-def _combine(subjects: str, endings: str) -> str:
+def combine_words(subjects: str, endings: str) -> str:
+    """Return each subject with each ending, as one list of names."""
     return " ".join(subject + ending for subject in subjects.split() for ending in endings.split())
 
 
-_ACCOUNT_AT: Final = _combine("account accountno accountnumber ac", "at with") + " acno"  # as in "A/C# @"
-ACCOUNT_AT_AGENT: Final = _combine(_ACCOUNT_AT, PARTIES["agent"])
-ACCOUNT_AT_GLOBAL: Final = f"{_combine(_ACCOUNT_AT, _GLOBAL)} {_combine(_GLOBAL, _ACCOUNT)}"
-SECURITIES_ACCOUNT: Final = _combine("securities security", _ACCOUNT)
+_ACCOUNT_AT: Final = (
+    combine_words("account accountno accountnumber ac", "at with") + " acno"
+)  # as in "A/C# @"
+ACCOUNT_AT_AGENT: Final = combine_words(_ACCOUNT_AT, PARTIES["agent"])
+OWN_ACCOUNT: Final = combine_words(
+    "our own", combine_words(_ACCOUNT_AT, f"{PARTIES['agent']} {PARTIES['custodian']}")
+)
+"""Headings such as "Our account with agent", which is never a bank's own."""
+ACCOUNT_AT_GLOBAL: Final = f"{combine_words(_ACCOUNT_AT, _GLOBAL)} {combine_words(_GLOBAL, _ACCOUNT)}"
+SECURITIES_ACCOUNT: Final = combine_words("securities security", _ACCOUNT)
 BANK_ACCOUNTS: Final = {
-    f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("agent", "custodian")
+    f"{name}_account": combine_words(PARTIES[name], _ACCOUNT) for name in ("agent", "custodian")
 }
 """Headings such as "Custodian A/C", which may mean the bank's own account or one that is held there."""
 HEADINGS: Final = {
-    **{name: f"{_combine(words, BIC)} {words}" for name, words in PARTIES.items()},
-    **{f"{name}_account": _combine(PARTIES[name], _ACCOUNT) for name in ("intermediary", "intermediary2")},
+    **{name: f"{combine_words(words, BIC)} {words}" for name, words in PARTIES.items()},
+    **{
+        f"{name}_account": combine_words(PARTIES[name], _ACCOUNT)
+        for name in ("intermediary", "intermediary2")
+    },
     "account": "fund fundcode fundid fundaccount portfolio portfoliocode portfolioid accountcode ファンド "
     "ファンドコード",
     "fund_name": FUND_NAMES.replace("accountname", "").replace("口座名", ""),
@@ -47,16 +57,18 @@ HEADINGS: Final = {
     "from 適用開始日 適用日",
     "participant": "participantid participantcode csdparticipantid localagentparticipantid 参加者コード "
     "機構加入者コード acnodepository",
-    "safekeeping": _combine("safekeeping safe securities security custody beneficiary 保管 証券", _ACCOUNT)
-    + f" {_combine(_ACCOUNT_AT, PARTIES['custodian'])} {ACCOUNT_AT_AGENT}",
+    "safekeeping": combine_words(
+        "safekeeping safe securities security custody beneficiary 保管 証券", _ACCOUNT
+    )
+    + f" {combine_words(_ACCOUNT_AT, PARTIES['custodian'])} {ACCOUNT_AT_AGENT} {OWN_ACCOUNT}",
     "account_name": "safekeepingaccountname securitiesaccountname beneficiaryaccountname 口座名義",
-    "cash_account": f"{_combine('cash 資金', _ACCOUNT)} iban",
+    "cash_account": f"{combine_words('cash 資金', _ACCOUNT)} iban",
     "stamp_duty": "stampstatus stampdutystatus",
 }
-FREE_TEXT: Final = f"ssiname ssi名 ssiid {_combine(PARTIES['owner'], 'name 名')} {NAMES['remarks']}"
+FREE_TEXT: Final = f"ssiname ssi名 ssiid {combine_words(PARTIES['owner'], 'name 名')} {NAMES['remarks']}"
 """The headings of labels that may say for which trades an SSI is meant."""
 LABELS: Final = (
-    f"{_combine(' '.join(PARTIES.values()), 'name name1 名')} {FREE_TEXT} "
-    + _combine("updated modified verified reviewed created", "by on at date")
-    + f" {_combine('last', 'updated modified verified reviewed')}"
+    f"{combine_words(' '.join(PARTIES.values()), 'name name1 名')} {FREE_TEXT} "
+    + combine_words("updated modified verified reviewed created", "by on at date")
+    + f" {combine_words('last', 'updated modified verified reviewed')}"
 )

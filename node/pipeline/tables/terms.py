@@ -34,11 +34,13 @@ class FileTerms:
     def apply(self, line: int, values: dict[str, Any]) -> Iterator[Finding]:
         """Add the terms that a row lacks, and yield a finding for each that it contradicts."""
         for meaning, stated in self._stated.items():
+            if not stated:
+                continue
             index = self._layout.column(meaning)
             is_empty = index is None or not self._layout.table.rows_by_line[line].cells[index].text
             if meaning not in values and len(stated) == 1 and is_empty:
                 values[meaning] = stated[0]
-            elif stated and meaning in values and self._identify(meaning, values[meaning]) not in stated:
+            elif meaning in values and self._identify(meaning, values[meaning]) not in stated:
                 yield Finding("contradicts_title", line, index)
         if COUNTERPARTY not in self._layout.columns:
             unknown = (one for one in self._firms if not self.read_counterparty(one))

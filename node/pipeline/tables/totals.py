@@ -18,7 +18,7 @@ from node.pipeline.tables.column_guess import CURRENCY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, RATIOS, SIDE, is_numeric
+from node.pipeline.tables.meanings import AMOUNTS, BLOCK_QUANTITY, IGNORED, PRICE, RATIOS, SIDE, is_numeric
 from node.pipeline.tables.notes import Note, read_notes
 from node.pipeline.tables.questions import Question, options_of
 from node.pipeline.tables.selection import Selection
@@ -28,6 +28,7 @@ from node.pipeline.tables.units import OF_GROSS, PER_SHARE, PER_TRADE
 
 _ZERO = Decimal(0)
 _COUNT_MAX = 999_999  # a longer number in a trailer is a date
+_LOOSE_CELLS = 2  # a label and a number
 
 
 def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
@@ -37,7 +38,7 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
         wrong = _recheck_by_currency(layout, selection, drafts, wrong)
     yield from wrong
     yield from _check_counts(layout, selection, drafts)
-    yield from _check_stated_totals(layout, drafts)
+    yield from _check_stated_totals(layout, selection, drafts)
 
 
 def _recheck_by_currency(
@@ -148,7 +149,10 @@ def _is_sum(
 def _running_sums(
     layout: Layout, rows: Sequence[GridRow], index: int, sides: Mapping[int, object], starts: dict[int, int]
 ) -> list[list[Decimal]]:
-    """Return a column's running sums: of all rows, of those that are sent, by side, and net of the sides."""
+    """Return a column's running sums: of all rows, of those that are sent, by side, and net of the sides.
+
+    The last two count the rows instead, as some systems do in their row of totals.
+    """
     numbers = (read_number(row.cells[index], layout.decimal_mark) for row in rows)
     values = [number.value if number else _ZERO for number in numbers]
     weights = [
@@ -159,15 +163,15 @@ def _running_sums(
     ]
     if layout.meanings[index] == BLOCK_QUANTITY or layout.units[index].basis == PER_TRADE:  # in each row
         weights.append([int(starts.get(row.line, row.line) == row.line) for row in rows])
-    return [
-        list(accumulate((value * weight for value, weight in zip(values, one, strict=True)), initial=_ZERO))
-        for one in weights
-    ]
+    terms = [[value * weight for value, weight in zip(values, one, strict=True)] for one in weights]
+    terms += ([Decimal(weight) for weight in one] for one in weights[:2])
+    return [list(accumulate(one, initial=_ZERO)) for one in terms]
 
 
-def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Finding]:
-    """Check totals in the text outside the table, which may be those of any figure of the trades."""
-    stated = [(note.line, text) for note in layout.notes for text in note.totals]
+def _check_stated_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) -> Iterator[Finding]:
+    """Check totals that stand under no column of figures, and so may be those of any figure of the trades."""
+    notes = (*layout.notes, *read_notes(_list_loose_total(layout, selection)))
+    stated = [(note.line, text) for note in notes for text in note.totals]
     role = layout.known.own.role
     trades = [summary for draft in drafts if stated and (summary := summarise(draft.messages, role))]
     if not stated or len(trades) < len(drafts):  # errors in the rows come first
@@ -189,6 +193,18 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
         numbers = filter(None, (read_number_text(text, mark) for mark in (POINT, COMMA)))
         if sums.isdisjoint(number.value * unit for number in numbers for unit in units):
             yield Finding("stated_total_differs", line, values={"stated": text})
+
+
+def _list_loose_total(layout: Layout, selection: Selection) -> list[GridRow]:
+    """List a file's only total if it is like "Total,5": one number, in a column that is read as text."""
+    # A subtotal, or a total with the skipped rows, is no sum of all trades.
+    if len(selection.totals) != 1 or selection.skipped:
+        return []
+    [row] = selection.totals
+    filled = [layout.meanings.get(at, IGNORED) for at, cell in enumerate(row.cells) if cell.text]
+    is_last = row.line > layout.table.trade_rows[-1].line
+    is_loose = len(filled) == _LOOSE_CELLS and filled[-1] != IGNORED and not is_numeric(filled[-1])
+    return [row] if is_last and is_loose else []
 
 
 def _sums_of(draft: Draft, trade: UploadedTrade) -> dict[str, Decimal]:

@@ -73,6 +73,10 @@ class TradeFigures(BaseModel, frozen=True):
         named = [
             (row, row.values[ACCOUNT], row.values.get(QUANTITY)) for row in rows if ACCOUNT in row.values
         ]
+        funds = {
+            _resolve_fund(layout, draft, code): (row, quantity)
+            for row, code, quantity in (*(named if ACCOUNT in layout.columns else ()), *draft.shares)
+        }
         summed = total(one for _, _, one in draft.shares) or draft.rows[0].values.get(QUANTITY)
         return cls(
             isin=terms.get(SECURITY, ""),
@@ -83,10 +87,7 @@ class TradeFigures(BaseModel, frozen=True):
             price=terms.get(PRICE),
             currency=terms.get(CURRENCY, "") if terms.get(PRICE) else "",
             order=terms.get(ORDER, ""),
-            funds={
-                _resolve_fund(layout, draft, code): _read_share(row, quantity)
-                for row, code, quantity in (*(named if ACCOUNT in layout.columns else ()), *draft.shares)
-            },
+            funds={code: _read_share(*share) for code, share in funds.items()},
             is_whole=BLOCK_QUANTITY in terms or bool(layout.fund_columns),
         )
 
@@ -206,10 +207,9 @@ class TradeFigures(BaseModel, frozen=True):
 def _resolve_fund(layout: Layout, draft: Draft, code: str) -> str:
     """Return the code that sent trades have for a row's fund. An unknown or ambiguous one stays as stated."""
     known = layout.known
-    parties = (
-        [firm.lei for firm in known.partners] if draft.is_unaddressed else [draft.terms.get(COUNTERPARTY)]
-    )
-    found = {known.find_fund_code(code, party) for party in parties} - {""}
+    if not draft.is_unaddressed:
+        return known.find_fund_code(code, draft.terms.get(COUNTERPARTY)) or code
+    found = {known.find_fund_code(code, firm.lei) for firm in known.partners} - {""}
     return found.pop() if len(found) == 1 else code
 
 

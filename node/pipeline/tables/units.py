@@ -125,6 +125,7 @@ class UnitFinder:
     unit_notes: Sequence[Note]
     knows_sample: bool = False
     reverses_side: Callable[[], bool] = lambda: False
+    _found_formats: dict[int, list[str]] = field(default_factory=dict[int, list[str]], init=False)
 
     def ask(self, form: Questionnaire, index: int) -> Unit:
         """Return a column's unit; while that is open, the proposed one or else the plain one."""
@@ -206,7 +207,7 @@ class UnitFinder:
     def _find_plain_marks(self, index: int) -> set[str]:
         """Return the titles and currency signs that may say that a column is to be read as written."""
         titles = (one.text for one in self.notes if one.hints.currency or _UNIT_WORD.search(one.text))
-        cells = {row.cells[index] for row in self.table.trade_rows}
+        cells = (cell for row in self.table.trade_rows if not (cell := row.cells[index]).text.isdecimal())
         numbers = (read_number(cell, POINT) or read_number(cell, COMMA) for cell in cells)
         of_formats = (find_format_hints(code).currency for code in self._formats(index))
         return {*map(mask_numbers, titles), *(one.currency for one in numbers if one), *of_formats} - {""}
@@ -272,9 +273,12 @@ class UnitFinder:
         return max((abs(one.value) for one in numbers if one), default=Decimal(0))
 
     def _formats(self, index: int) -> list[str]:
-        cells = (row.cells[index] for row in self.table.trade_rows)
-        filled = (cell for cell in cells if not is_blank(cell.text))
-        return sorted({"0%" if cell.text.endswith(("%", "％")) else cell.number_format for cell in filled})
+        if index not in self._found_formats:
+            cells = (row.cells[index] for row in self.table.trade_rows)
+            filled = (cell for cell in cells if not is_blank(cell.text))
+            codes = {"0%" if cell.text.endswith(("%", "％")) else cell.number_format for cell in filled}
+            self._found_formats[index] = sorted(codes)
+        return self._found_formats[index]
 
     def _add_formats(self, index: int, name: str, found: _Evidence) -> None:
         meaning, units = self.meanings[index], dict[str, str]()

@@ -7,6 +7,7 @@ a column for the values that it had then, so each new value that may matter is a
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 from io import BytesIO
 from typing import Any, Final
 from zipfile import BadZipFile, ZipFile
@@ -134,7 +135,12 @@ _COMMENTS: Final = re.compile(r"xl/(?:comments/)?comments?\d*\.xml", re.IGNORECA
 
 def read_venue(text: str) -> str:
     """Return the MIC that a cell names; empty if it is unknown."""
-    return "" if is_blank(text) else find_mic(text) or parse_market_code(normalize_code(text)) or ""
+    return "" if is_blank(text) else _find_venue(text)
+
+
+@lru_cache(maxsize=256)  # a file has few venues
+def _find_venue(text: str) -> str:
+    return find_mic(text) or parse_market_code(normalize_code(text)) or ""
 
 
 def build_status_question(heading: str, text: str, proposed: str = "") -> Question:

@@ -76,6 +76,7 @@ SECOND_ACCOUNT = "@account"  # a second code for a fund's account
 REGULAR = "regular"  # a code in SETTLES_AFTER: the cycle in the matching rules
 AGREED = "agreed"  # negotiated for this trade
 SIDE = "@side"  # the side implied by a quantity's sign
+PLACEHOLDER_PRICE = Decimal(1)
 _SPLITS = ("allocations", "funds")
 
 
@@ -312,7 +313,7 @@ def _presume_price(document: Tree) -> None:
     """Give funds a placeholder price, so that a missing price is reported only for the block."""
     for fund in document.get("funds", ()):
         if "commission" in fund:
-            fund.setdefault("price", {"value": Decimal(1), "currency": fund["commission"]["currency"]})
+            fund.setdefault("price", {"value": PLACEHOLDER_PRICE, "currency": fund["commission"]["currency"]})
 
 
 def _beyond_the_trade(place: str, fund: Tree, factor: Decimal) -> Iterator[Problem]:

@@ -249,6 +249,12 @@ def list_order_totals(connection: sqlite3.Connection, broker: str, order: str) -
     return [one for one in map(CLEARANCE.validate_json, texts) if one.total is not None]
 
 
+def has_order_totals(connection: sqlite3.Connection) -> bool:
+    """Return whether any note with an order's totals is on the ledger, or on its way."""
+    noted = fetch_all(connection, "SELECT 1 FROM clearance WHERE note ->> 'total' IS NOT NULL LIMIT 1")
+    return bool(noted) or outbox_table.has_order_totals(connection)
+
+
 def list_noted(connection: sqlite3.Connection, source: str) -> list[PlacedStance]:
     """List what the ledger's notes say of a message."""
     query = "SELECT note FROM clearance WHERE trade = ? AND note ->> 'question' = ?"

@@ -6,7 +6,12 @@ from collections.abc import Iterable
 
 from canonical.encoding import from_canonical_bytes
 from canonical.trade_ids import qualify_id
-from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, decrypt_entry
+from node.consortium.encryption.cipher import (
+    BadCiphertextError,
+    DaySecret,
+    UnreadableRecordError,
+    decrypt_entry,
+)
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SealedEntry
@@ -31,7 +36,7 @@ class CaseworkRecorder:
         try:
             word = from_canonical_bytes(TRADE_NOTE, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a trade note that this release can read") from error
+            raise UnreadableRecordError("not a trade note that this release can read") from error
         sides = (secret.broker, secret.investor)
         self._check(word.institution, sides, sp, position)
         if isinstance(word, Clearance):
@@ -63,7 +68,7 @@ class CaseworkRecorder:
         try:
             action = from_canonical_bytes(USER_ACTION, raw)
         except ValueError as error:
-            raise BadCiphertextError("not a user action that this release can read") from error
+            raise UnreadableRecordError("not a user action that this release can read") from error
         self._check(action.institution, (secret.broker,), sp, position)
         day = secret.day.isoformat()
         row = (position, action.institution, action.id, day, action.trade, sp, raw.decode())

@@ -21,7 +21,7 @@ from node.core.store.decided_table import UNKNOWN
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.agreed_trades import load_last_revision
-from node.pipeline.history.cancelled_trades import PastStatement, list_last_statements
+from node.pipeline.history.cancelled_trades import PastStatement, list_last_statements, name_joined_messages
 from node.pipeline.history.own_references import find_booked_references
 from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
 from node.pipeline.trade_view.half_outline import HalfOutline, read_pair
@@ -186,6 +186,7 @@ def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> Trad
 
 
 def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> TradeView:
+    last = name_joined_messages(connection, last)
     statements, agreed = list_last_statements(connection, last), None
     if last.status is TradeStatus.CANCEL_AGREED:
         agreed = load_last_revision(connection, last.trade, last.position)

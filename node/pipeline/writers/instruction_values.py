@@ -1,7 +1,6 @@
 """Prepare the extra values that a mapping needs to write a settlement instruction."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from decimal import Decimal
 from typing import Any, Final
 
@@ -36,7 +35,7 @@ def apply_profile(
     if other is None or not any(find_reader(one.message) for one in mappings):
         return instruction
     arranged = profile.arrange_side(other, instruction.place, instruction.counterparty.bic)
-    return replace(instruction, other=arranged)
+    return instruction.model_copy(update={"other": arranged})
 
 
 def prepare_values(

@@ -34,14 +34,16 @@ def write_instruction(
     mappings: Sequence[MappingFile],
     beside: Mapping[str, Any],
     *,
+    whole_format: FormatSettings,
     sent: bytes,
 ) -> list[bytes]:
     """Write a message by the custodian's profile for its place. Raises ValueError if no mapping writes it.
 
-    sent: the instruction that it cancels or releases, as the custodian got it; empty if that is not known.
+    whole_format: the custodian's. sent: the instruction that it cancels or releases, as the custodian got it;
+    empty if that is not known.
     """
     profile = find_profile(custodian.profiles, message.place)
-    settings = custodian.whole_format.with_versions(profile.versions)
+    settings = whole_format.with_versions(profile.versions)
     settings = settings.with_version_of(sent, [one.message for one in mappings])
     writer = InstructionWriter(custodian.name, mappings, settings, profile, beside)
     if written := writer.write(message, indicators):

@@ -22,6 +22,8 @@ _MT_SETTLED: Final = ("19SETT", "19OCMT", "19RESU")
 _ISO_CHAINS: Final = ("DlvrgSttlmPties", "RcvgSttlmPties")
 _ISO_RECEIVER: Final = "AppHdr/To/FIId/FinInstnId/BICFI"
 _ISO_AMOUNTS: Final = {"TradAmt": "gross", "AcrdIntrstAmt": "accrued", "ExctgBrkrAmt": "commission"}
+_get_mt_amounts: Final = compile_all_getter(parse_path("SETDET/AMT"))
+_get_mt_parties: Final = compile_all_getter(parse_path("SETDET/SETPRTY"))
 
 
 def find_reader(message: str) -> Callable[[NativeMessage], Reading] | None:
@@ -32,7 +34,7 @@ def find_reader(message: str) -> Callable[[NativeMessage], Reading] | None:
 def _read_mt(decoded: NativeMessage) -> Reading:
     at = _lookup(decoded)
     movement = _MT_MOVEMENTS.get(decoded.message[-3:])
-    blocks = list(compile_all_getter(parse_path("SETDET/AMT"))(decoded.fields))
+    blocks = _get_mt_amounts(decoded.fields)
     amounts = [(name, part) for entry in blocks for name, part in entry.items() if name.startswith("19")]
     settled: dict[str, dict[str, str]] = next((entry for entry in blocks if "19SETT" in entry), {})
     net, original, result, rate = (settled.get(name, {}) for name in (*_MT_SETTLED, "92EXCH"))
@@ -67,7 +69,7 @@ def _read_mt(decoded: NativeMessage) -> Reading:
 
 
 def _read_mt_parties(decoded: NativeMessage, *, is_receipt: bool) -> Reading:
-    entries = list(compile_all_getter(parse_path("SETDET/SETPRTY"))(decoded.fields))
+    entries = _get_mt_parties(decoded.fields)
     agent, firm = ("95DEAG", "95SELL") if is_receipt else ("95REAG", "95BUYR")
     parties = {name: entry[name] for entry in entries for name in (agent, firm) if name in entry}
     names = {name: one.get("bic") or one.get("party") or one.get("name") for name, one in parties.items()}

@@ -21,7 +21,7 @@ Rejected messages:
     earlier_rejections                    outlines those that have no stored outline
 
 Agreed trades:
-    trade_settlement, settlement_search   a trade's settlement state, and the search by it
+    trade_settlement, settlement_search   a trade's settlement state, and the search by it or by the queue
     settlement_exceptions,                what is wrong with an instruction; trades that would fail
     settlement_fails
     ssi_holds, unproven_trades,           holds for SSIs; trades that fail the release check; money without an

@@ -170,21 +170,30 @@ def _mismatch_title(group: BreakGroup) -> Words:
     return words(code, field=field, name=group.name, cause=why)
 
 
-def _explain(cause: Cause, group: BreakGroup) -> Words:
-    """Say how the two sides come to their figures."""
+def summarize_mismatch(group: BreakGroup) -> Words | None:
+    """Return a diagnosed break's title for a row that has the figures and the counterparty in columns."""
+    cause = group.reason.cause
+    if group.reason.kind is not Kind.DIFFERS or cause is None:
+        return None
+    field = english.field_of(cause), japanese.field_of(cause)
+    return words("mismatch", field=field, name=group.name, cause=_explain(cause, group, "brief"))
+
+
+def _explain(cause: Cause, group: BreakGroup, prefix: str = "mismatch") -> Words:
+    """Say how the two sides come to their figures. prefix: "brief" for the texts without the figures."""
     finding = classify_cause(cause)
     if group.is_recurring and (finding is CauseFinding.NOT_COMPUTED or not group.has_one_method):
-        return words("mismatch_rounding", figures=_both_figures(group))
+        return words(f"{prefix}_rounding", figures=_both_figures(group))
     if finding in (CauseFinding.EXCHANGED, CauseFinding.TRANSPOSED):
         return words(f"mismatch_{finding}")
     if finding is CauseFinding.INPUTS:
         inputs = english.inputs_to_check(cause), japanese.inputs_to_check(cause)
-        return words("mismatch_inputs", figures=_both_figures(group), inputs=inputs)
+        return words(f"{prefix}_inputs", figures=_both_figures(group), inputs=inputs)
     if finding is CauseFinding.FOLLOWS:
         fields = join_words("join_fields", map(field_name, cause.follows))
-        return words("mismatch_follows", figures=_both_figures(group), fields=fields)
+        return words(f"{prefix}_follows", figures=_both_figures(group), fields=fields)
     if cause.parts_at is Aspect.TIMES:
-        return words("mismatch_double", figures=_both_figures(group))
+        return words(f"{prefix}_double", figures=_both_figures(group))
     if cause.field == "account":
         funds = list(dict.fromkeys(parted.account for _, parted in group.parted))
         named = words("one_fund" if len(funds) == 1 else "count_funds", account=funds[0], count=len(funds))
@@ -198,7 +207,7 @@ def _explain(cause: Cause, group: BreakGroup) -> Words:
         code = "off_standard" if not has_rules else finding
         return _about_side(f"mismatch_{code}", group, OTHER[next(iter(known))])
     if finding is CauseFinding.NOT_COMPUTED and has_rules:
-        return words("mismatch_no_rule", figures=_both_figures(group))
+        return words(f"{prefix}_no_rule", figures=_both_figures(group))
     if finding in (CauseFinding.STATED, CauseFinding.NOT_COMPUTED):
         return _both_figures(group)
     ordered = sorted(known, key=lambda role: (role not in wrong, role is group.reader.role))

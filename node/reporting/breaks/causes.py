@@ -132,11 +132,13 @@ def _cause(group: BreakGroup, rows_max: int, on_error: OnError | None) -> OpenCa
             break_texts.describe_extent(group),
             break_texts.next_step(group),
         )
+        brief = break_texts.summarize_mismatch(group)
     except Exception as error:
         if on_error is None:
             raise
         on_error(f"explaining trade {group.trades[0].id}", WITHOUT_EXPLANATION, error)
         title, text, step = map(words, ("break_unexplained", "break_unexplained_text", "step_unexplained"))
+        brief = None
     places = _places(group)
     worth = group.worth
     return OpenCause(
@@ -156,6 +158,7 @@ def _cause(group: BreakGroup, rows_max: int, on_error: OnError | None) -> OpenCa
         more=max(0, len(places) - rows_max),
         habit=group.is_recurring,
         touch=group.reason.touch,
+        brief=brief,
     )
 
 

@@ -45,6 +45,7 @@ from node.reporting.breaks.queue_models import (
     TradeConflict,
 )
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import find_trade_ids
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
@@ -281,7 +282,18 @@ def _build_item(builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConfl
         note=words("conflict_one_sided", name=name) if found.is_one_sided else None,
         conflict=_describe_conflict(found, name),
         columns=_fill_columns(found),
+        cited=tuple(_cite_other_trades(builder, trade, found)),
     )
+
+
+def _cite_other_trades(
+    builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConflict
+) -> Iterator[tuple[str, str]]:
+    """Yield each contradicting message of the firm that belongs to another trade, with that trade's id."""
+    for reference in dict.fromkeys(one.reference for one in found.conflicts) if found.is_own else ():
+        names = find_trade_ids(builder.view, reference, builder.institution)
+        if names and trade.id not in names:
+            yield reference, names[0]
 
 
 def _fill_columns(found: OpenConflict) -> ColumnValues | None:

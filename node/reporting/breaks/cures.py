@@ -8,6 +8,9 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final
 
+from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
+
 from canonical.rules import Rules
 from node.core.base.output_model import OutputModel
 from node.core.rules.rule_cures import RuleCure
@@ -76,6 +79,8 @@ class CureOffer(OutputModel):
     counterparty_lei: str | None = None
     items: tuple[str, ...] = ()
     link: str | None = None
+    # The ids of the trades that `count` counts; none if it counts messages, which `items` then has.
+    trades: SkipJsonSchema[frozenset[str]] = Field(default=frozenset(), exclude=True)
 
 
 def name_cause(cause: TouchCause) -> Words:

@@ -33,7 +33,7 @@ from node.reporting.breaks.models import (
 )
 from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer, read_open_trade
-from node.reporting.breaks.outcome import describe_outcome, list_trade_items
+from node.reporting.breaks.outcome import describe_outcome, list_further_steps, list_trade_items
 from node.reporting.breaks.position_items import LATE_GROUP
 from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.breaks.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
@@ -342,6 +342,8 @@ def explain_trade(
         since=trade.since,
         also=tuple(one.id for one in found[1:]),
         delayed=describe_delay(view, institution, trade.id, other),
+        further=list_further_steps(items.values(), step),
+        cited=tuple(one for item in items.values() for one in item.cited),
     )
 
 

@@ -96,6 +96,7 @@ class OpenCause(OutputModel):
     more: int
     habit: bool = False
     touch: SkipJsonSchema[str | None] = Field(default=None, exclude=True)  # a mismatch's TouchCause
+    brief: SkipJsonSchema[Words | None] = Field(default=None, exclude=True)  # its title without the figures
 
 
 class QueuedGroup(OutputModel):
@@ -120,6 +121,7 @@ class UninstructedMoney(OutputModel):
     trades: int
     totals: dict[str, str]
     complete: bool = True
+    ids: SkipJsonSchema[frozenset[str]] = Field(default=frozenset(), exclude=True)  # for the search
 
 
 class Today(OutputModel):
@@ -292,3 +294,6 @@ class TradeExplanation(OutputModel):
     currency: SkipJsonSchema[str | None] = Field(default=None, exclude=True)  # for the figures' decimals
     # The cause is another party's to end, even if the firm must chase it. The page then stresses no button.
     is_others_cause: SkipJsonSchema[bool] = Field(default=False, exclude=True)
+    # The title and the step of each further item of the trade, since the queue's rows have no advice.
+    further: SkipJsonSchema[tuple[tuple[Words, Words], ...]] = Field(default=(), exclude=True)
+    cited: SkipJsonSchema[tuple[tuple[str, str], ...]] = Field(default=(), exclude=True)  # as in QueueItem

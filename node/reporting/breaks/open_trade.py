@@ -10,6 +10,7 @@ from canonical.message import Role
 from canonical.problems import Problem
 from canonical.result import Awaited, ChangeState, Difference, FundState, Partner, TradeStatus
 from canonical.trade import BondTerms, Side
+from node.pipeline.history.trade_outline import TradeOutline
 
 OTHER = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
 
@@ -50,6 +51,7 @@ class RejectionSummary:
 
     key: identifies it in the work queue. file: the file that it came in, if other trades of it were accepted.
     is_response: it has no reference, and goes by that of the message which it answers.
+    outlines: of its trades, as far as they could be read.
     """
 
     called: str
@@ -60,6 +62,7 @@ class RejectionSummary:
     file: PartlyAcceptedFile | None = None
     file_name: str = ""
     is_response: bool = False
+    outlines: tuple[TradeOutline, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

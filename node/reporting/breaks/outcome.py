@@ -1,6 +1,7 @@
 """One trade's outcome for a firm: its verdict in words, what is agreed, and what is live."""
 
 from calendar import SATURDAY
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from canonical.amounts import plain
@@ -89,6 +90,15 @@ def describe_outcome(
         agreed=_read_agreed(builder, trade),
         settlement=settlement,
         book_differences=tuple(item.books.key for item in verdict.items if item.books) or None,
+    )
+
+
+def list_further_steps(items: Iterable[QueueItem], first: NextStep) -> tuple[tuple[Words, Words], ...]:
+    """Return the title and the step of each item whose advice a trade's first step leaves out."""
+    # The page has cards for proposals, and a link for each difference from the books.
+    tasks = (item for item in items if item.proposal is None and item.cause is not QueueCause.BOOKS)
+    return tuple(
+        dict.fromkeys((item.title, item.step) for item in tasks if item.step and item.step != first.step)
     )
 
 

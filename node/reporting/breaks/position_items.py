@@ -9,8 +9,10 @@ from canonical.contracts.facade import account_key
 from canonical.release.finding import DUPLICATE, LATE_RELEASE
 from node.core.store.archive_table import count_entries
 from node.pipeline.history.agreed_trades import load_last_revision
+from node.pipeline.history.trade_names import name_trade
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
+from node.pipeline.trade_view.own_terms import role_in
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import ComparedFund, ComparedTrade, QueueCause, QueueItem
@@ -30,7 +32,7 @@ def list_question_items(builder: QueueItemBuilder, only: str = "") -> Iterator[Q
             continue
         earlier = find_trade(view.connection, one, one.earlier) if one.earlier else None
         compared = compare_trades(view, lei, earlier, trade.id) if earlier else ()
-        names = (*compared[0].your_references, *compared[0].their_references) if compared else ()
+        name = name_trade(view.connection, earlier, role_in(trade, lei)) if earlier else ""
         code = f"late_{one.subject}" if one.question == LATE_RELEASE else one.question
         yield builder.for_trade(
             trade,
@@ -38,9 +40,10 @@ def list_question_items(builder: QueueItemBuilder, only: str = "") -> Iterator[Q
             due_by_cut_off=True,
             key=f"{one.question}-{one.topic}",
             group=f"settlement-{one.question}",
-            title=words(f"question_{code}", reference=next(iter(names), earlier), day=one.subject),
+            title=words(f"question_{code}", reference=name, day=one.subject),
             step=words(f"question_{one.question}_step"),
             compared=compared or None,
+            cited=((name, earlier),) if earlier else (),
         )
 
 

@@ -64,7 +64,7 @@ def describe_problem(problem: Problem, *, with_line: bool = True) -> Words:
 
 def describe_field(problem: Problem) -> Words:
     """Name a problem's field, place and value, as in: Quantity (tag 53) is "0". Empty if it has none."""
-    name, places = _find_name(problem), list(_list_places(problem))
+    name, places = name_problem_field(problem), list(_list_places(problem))
     if name is None and places:
         name = places.pop(0)
     if name is None:
@@ -83,7 +83,7 @@ def _has_field(problem: Problem) -> bool:
     return problem.field not in ("", *NO_FIELDS)
 
 
-def _find_name(problem: Problem) -> Words | None:
+def name_problem_field(problem: Problem) -> Words | None:
     """Name the field by its canonical path, or else by its place in the sender's format."""
     if not _has_field(problem) and not problem.path:
         return None

@@ -127,6 +127,10 @@ class QueueItemBuilder:
         found: dict[str, Any] = {"group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
 
+    def name_security(self, isin: str) -> Words:
+        """Return the label of a security."""
+        return self._look_up_security(isin, None)[0]
+
     def has_day_ended(self, trade: IndexedTrade, day: date) -> bool:
         """Return whether a day has ended in a trade's market."""
         return self._clock(trade.isin, trade.trade_date, trade.market_country).at(self.at).date() > day

@@ -124,7 +124,11 @@ def _must_chase(builder: QueueItemBuilder, cause: OpenCause, trade: IndexedTrade
 def _describe_overdue(cause: OpenCause) -> dict[str, Any]:
     kind = cause.key.partition("-")[0]
     if kind in (Kind.ONE_SIDED, Kind.WORD) and is_guest_id(cause.counterparty_lei):
-        return {"title": words("queue_overdue_guest"), "step": words("advice_overdue_guest")}
+        return {
+            "title": words("queue_overdue_guest"),
+            "step": words("advice_overdue_guest"),
+            "awaits_guest": True,
+        }
     if kind == Kind.ONE_SIDED:
         return {"title": words("queue_overdue_unsent", cause=cause.title), "step": words("advice_overdue")}
     title = words("queue_overdue_other", cause=cause.title)
@@ -161,7 +165,7 @@ def _describe_break(cause: OpenCause, rows: Sequence[OpenRow]) -> dict[str, Any]
         figure = FigurePair(
             account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
         )
-        fields |= {"figure": figure, "more_figures": len(rows) - 1, "note": row.note}
+        fields |= {"figure": figure, "more_figures": len(rows) - 1, "note": row.note, "brief": cause.brief}
         fields["difference"] = subtract_values(row.field, row.theirs, row.yours)
     return fields | _describe_columns(cause, rows)
 

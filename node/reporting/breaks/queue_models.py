@@ -61,6 +61,16 @@ class QueuedTrade(OutputModel):
     settlement_date: date
 
 
+class RejectedTrade(OutputModel):
+    """The trade of a rejected message, as far as it could be read. The other values are empty."""
+
+    security: Words
+    side: Side | None
+    quantity: str | None
+    counterparty: str
+    counterparty_lei: str
+
+
 class ComparedFund(OutputModel):
     """A fund's agreed quantity and net amount."""
 
@@ -212,6 +222,7 @@ class QueueItem(OutputModel):
     revised_funds, revised_date: the funds and the settlement date that corrected rules or calendars change.
     books: a difference from the firm's blotter. The filter `cause=books` finds it under any cause.
     conflict: both versions of the figures, if a firm's own message contradicts the agreed trade.
+    rejected: what could be read of a rejected message that has no `trade`.
     """
 
     key: str
@@ -249,8 +260,15 @@ class QueueItem(OutputModel):
     guest_trade: SkipJsonSchema[QueuedTrade | None] = Field(default=None, exclude=True)
     books: BookDifference | None = None
     conflict: TradeConflict | None = None
+    rejected: RejectedTrade | None = None
     # For the page's columns, where no field above has the values. The page reads an amendment's itself.
     columns: SkipJsonSchema[ColumnValues | None] = Field(default=None, exclude=True)
+    # The reference and the id of each other trade that the title names.
+    cited: SkipJsonSchema[tuple[tuple[str, str], ...]] = Field(default=(), exclude=True)
+    brief: SkipJsonSchema[Words | None] = Field(
+        default=None, exclude=True
+    )  # a break's title beside its columns
+    awaits_guest: SkipJsonSchema[bool] = Field(default=False, exclude=True)  # its affirmation is overdue
     is_amendment: SkipJsonSchema[bool] = Field(default=False, exclude=True)
     # The party for which the trade waits, also after the firm has to chase it.
     awaited: SkipJsonSchema[Words | None] = Field(default=None, exclude=True)
@@ -309,7 +327,7 @@ class QueueFilter(OutputModel):
         """Return whether an item passes all filters."""
         trade = item.trade
         return (
-            self.counterparty in ("", trade and trade.counterparty_lei)
+            self.counterparty in ("", (named := trade or item.rejected) and named.counterparty_lei)
             and self.market in ("", trade and trade.market)
             and self.cause in ("", item.cause, item.group, item.books and QueueCause.BOOKS)
             and self.day in (None, item.day)

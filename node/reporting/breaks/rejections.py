@@ -154,7 +154,9 @@ class RejectionFinder:
                 change = read_rejected_change(view.connection, client, source, scanned.refusal.problems)
                 outlines = _load_outlines(view, client, source)
                 found[name] = scanned._replace(
-                    refusal=_name_response(scanned.refusal, source, outlines),
+                    refusal=replace(
+                        _name_response(scanned.refusal, source, outlines), outlines=(*(outlines or ()),)
+                    ),
                     change=change,
                     id=name,
                     client=client,

@@ -11,6 +11,7 @@ and so does one of another kind, such as a percentage. If a mandate covers the d
 whole term, the offer is cut down to the mandate. A later, larger difference then gets the whole term.
 """
 
+import sqlite3
 from calendar import SATURDAY
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -28,6 +29,7 @@ from node.consortium.network_state.market_rules import (
     has_tokyo_time,
     reads_by_currency,
 )
+from node.consortium.network_state.state import NetworkState
 from node.core.rules.document import RulesDocument
 from node.core.rules.rounding_term import build_rounding_term, fit_to_mandate
 from node.core.rules.rule_cures import TARIFF_RULES, RoundingTolerance, RuleCure, apply_cure, merge_tolerances
@@ -54,7 +56,7 @@ _Group = tuple[TouchCause, str]  # a cause and a counterparty
 
 
 class RuleOffer(NamedTuple):
-    """A cure of one cause in one relationship. trades: the open ones, or else the recent ones.
+    """A cure of one cause in one relationship. trades: the ids of the open ones, or else of recent ones.
 
     since: the first trade date to cure. document: None if the firms must first enter their tariff.
     """
@@ -63,7 +65,7 @@ class RuleOffer(NamedTuple):
     counterparty: str
     cure: RuleCure
     open_trades: Sequence[OpenTrade]
-    trades: int
+    trades: frozenset[str]
     since: date
     document: RulesDocument | None
 
@@ -93,20 +95,21 @@ def list_rule_offers(
             continue
         days = {one.id: one.trade_date for one in trades} | touched[cause, other]
         first = min(today, *(one.trade_date for one in trades), max(days.values()))
-        rules, count = view.network_state.rules_for(*sides, today), len(trades) or len(days)
+        rules = view.network_state.rules_for(*sides, today)
+        counted = frozenset(one.id for one in trades) or frozenset(days)
         cure = find_cure(view, cause, rules, trades, days)
         if cure is None:
             continue
         if rules.commission is None and set(cure.agreeing) & set(TARIFF_RULES):
             # A tariff that is signed for a later date need not be entered again.
             if view.network_state.rules_for(*sides, date.max).commission is None:
-                yield RuleOffer(cause, other, cure, trades, count, first, None)
+                yield RuleOffer(cause, other, cure, trades, counted, first, None)
             continue
         # Differences that are tolerated already are no reason to sign anything further.
         if cure.tolerances and add_cure(view, rules, cure, today) not in (None, rules):
             cure = _add_rounding_term(view, index, institution, sides, cure, today=today)
         if document := draft_cure(view, sides, cure, first, today):
-            yield RuleOffer(cause, other, cure, trades, count, first, document)
+            yield RuleOffer(cause, other, cure, trades, counted, first, document)
 
 
 def get_recent_days(today: date) -> tuple[date, date]:
@@ -163,28 +166,49 @@ def find_cure(
     if cause is TouchCause.ROUNDING:
         closed = sorted(days.keys() - {one.id for one in trades}, key=lambda name: (days[name], name))
         results = outcome_table.released_mismatches(view.connection, closed[-_EXAMINED_MAX:])
-        breaks: list[OpenTrade | Result] = [*trades, *filter(find_rounding, results)]
-        breaks = [one for one in breaks if can_sign_tolerances(view.network_state, find_rounding(one))]
-        tolerances = merge_tolerances(one for each in breaks for one in find_rounding(each))
-        # One odd trade must not choose whose amounts settle for all. Nor may the default rounding, which
-        # firms without a tariff have never chosen.
-        is_investor = rules.commission is not None and all(
-            choose_holder(one) is Holder.INVESTOR for one in breaks
-        )
-        return (
-            RuleCure(tolerances, holds=Holder.INVESTOR if is_investor else Holder.BROKER) if breaks else None
-        )
-    examined = list(days)[:_EXAMINED_MAX] if cause is TouchCause.UNCONFIRMED else ()
+        return find_rounding_cure(view.network_state, rules, [*trades, *results])
+    return find_step_cure(view.connection, cause, rules, [*days])
+
+
+def find_rounding_cure(
+    state: NetworkState, rules: Rules, mismatches: Iterable[OpenTrade | Result]
+) -> RuleCure | None:
+    """Choose the tolerances for those of a relationship's mismatches that are only rounding."""
+    breaks = [one for one in mismatches if (seen := find_rounding(one)) and can_sign_tolerances(state, seen)]
+    if not breaks:
+        return None
+    tolerances = merge_tolerances(one for each in breaks for one in find_rounding(each))
+    # One odd trade must not choose whose amounts settle for all. Nor may the default rounding, which
+    # firms without a tariff have never chosen.
+    is_investor = rules.commission is not None and all(
+        choose_holder(one) is Holder.INVESTOR for one in breaks
+    )
+    return RuleCure(tolerances, holds=Holder.INVESTOR if is_investor else Holder.BROKER)
+
+
+def find_step_cure(
+    connection: sqlite3.Connection,
+    cause: TouchCause,
+    rules: Rules,
+    trades: Sequence[str],
+    *,
+    assumes_acceptance: bool = False,
+) -> RuleCure | None:
+    """Choose the rule that takes the step which a relationship's trades lack. trades: their ids.
+
+    assumes_acceptance: for a rehearsal whose samples cannot show how the broker answers an allocation.
+    """
+    examined = trades[:_EXAMINED_MAX] if cause is TouchCause.UNCONFIRMED else ()
     # A broker that never accepts needs the tariff, even if the firms have signed confirm_by_acceptance.
-    can_accept = any(_has_accepted_amounts(view, one) for one in examined)
+    can_accept = assumes_acceptance or any(_has_accepted_amounts(connection, one) for one in examined)
     step = choose_step(cause, rules, can_accept=can_accept)
     return RuleCure(agreeing=(step,)) if step else None
 
 
-def _has_accepted_amounts(view: StoreReader, trade: str) -> bool:
-    side = read_side(view.connection, trade)
+def _has_accepted_amounts(connection: sqlite3.Connection, trade: str) -> bool:
+    side = read_side(connection, trade)
     if side is not None and side.role is Role.BROKER:
-        side = read_side(view.connection, side.other)
+        side = read_side(connection, side.other)
     if side is None or not any(one.agreed for one in side.responses):
         return False
     return any(one.kind is Kind.INVESTOR_CALCULATION for one in side.sources)
@@ -194,8 +218,7 @@ def _add_rounding_term(
     view: StoreReader, index: TradeIndex, institution: str, sides: Sides, seen: RuleCure, *, today: date
 ) -> RuleCure:
     """Widen the tolerances for the differences seen so far to the rounding term, so that no other follows."""
-    currencies = {one.currency for one in seen.tolerances}
-    term = draft_rounding_term(view, index, institution, sides, today, further=currencies)
+    term = draft_rounding_term(view, index, institution, sides, today, seen=seen.tolerances)
     for lei in sides:
         term = fit_to_mandate(term, seen.tolerances, view.network_state.mandates.get_bounds(lei))
     # A fund that gets the remainders of all others differs by more than the term allows.
@@ -209,17 +232,18 @@ def draft_rounding_term(
     sides: Sides,
     today: date,
     *,
-    further: Iterable[str] = (),
+    seen: Sequence[RoundingTolerance] = (),
 ) -> tuple[RoundingTolerance, ...]:
-    """Return the term in the currencies of two firms' trades, of one's SSIs, and in some further ones."""
+    """Return the term in the currencies of two firms' trades, of one's SSIs, and of the roundings seen."""
     state = view.network_state
     # Before matching/6 a limit has no currency, so five yen would also be five dollars.
     if not reads_by_currency(state):
         return ()
-    currencies = {*further, *index.list_currencies(*sides, today - _TRADED)}
+    currencies = {*(one.currency for one in seen), *index.list_currencies(*sides, today - _TRADED)}
     # The counterparty's SSIs are private, even where this node has them.
     currencies |= list_ssi_currencies(list_ssis(view.connection, institution), today)
-    return build_rounding_term(state.rules_for(*sides, today), currencies, with_fees=can_tolerate_fees(state))
+    rules = state.rules_for(*sides, today)
+    return build_rounding_term(rules, currencies, with_fees=can_tolerate_fees(state), seen=seen)
 
 
 def add_cure(view: StoreReader, rules: Rules, cure: RuleCure, day: date) -> Rules | None:

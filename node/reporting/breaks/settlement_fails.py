@@ -17,6 +17,7 @@ from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.fund_status import (
     FundSettlementStatus,
+    cite_by_reference,
     describe_finding,
     list_settlement_statuses,
 )
@@ -111,7 +112,7 @@ def find_settlement_issues(
     for code, finding in (
         find_unproven_funds(view, trade) if is_agreed and not (instructed or is_late) else ()
     ):
-        yield _of_finding(trade, code, finding, reader.role, "release_uninstructed")
+        yield _of_finding(view, trade, code, finding, reader.role, "release_uninstructed")
     for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
         for field, yours, theirs in list_disputes(view.connection, held.reference):
             lacks.add((held.account, field))
@@ -219,7 +220,7 @@ def _instructed(
     for found in list_exceptions(one, reader, name):
         yield SettlementIssue(trade, one.account, *found)
     for finding in one.hold.list_findings() if one.hold is not None else ():
-        yield _of_finding(trade, one.account, finding, reader, "release_held")
+        yield _of_finding(view, trade, one.account, finding, reader, "release_held")
     match one.standing:
         case Standing.INCOMPLETE if one.doubt is not None:
             reason, remedy = DOUBTS[one.doubt]
@@ -248,12 +249,15 @@ def _instructed(
 
 
 def _of_finding(
-    trade: IndexedTrade, account: str, finding: Finding, reader: Role, code: str
+    view: StoreReader, trade: IndexedTrade, account: str, finding: Finding, reader: Role, code: str
 ) -> SettlementIssue:
     """Describe a finding of the release check. code: of the text that frames it."""
     owners = {Supplier.BROKER: Role.BROKER, Supplier.INVESTOR: Role.INVESTOR, Supplier.OPERATOR: reader}
     reason, remedy = describe_finding(finding)
-    text = describe_fail(code, reason=reason, remedy=remedy)
+    # Stored dismissals have the key of the text with the other trade's id.
+    identity = describe_fail(code, reason=reason, remedy=remedy).identity
+    reason, remedy = describe_finding(cite_by_reference(view.connection, finding, reader))
+    text = describe_fail(code, reason=reason, remedy=remedy)._replace(identity=identity)
     if finding.text_code in _ENDED_BY_PROVIDER:
         return SettlementIssue(trade, account, None, Acts.THEY, text, finding=finding, whose=PROVIDER)
     acts = who_supplies(owners.get(finding.supplier), reader)

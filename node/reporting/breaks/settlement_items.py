@@ -11,8 +11,10 @@ from canonical.release.finding import CONFLICT
 from canonical.result import TradeStatus
 from node.core.store.instruction_table import is_withdrawn
 from node.pipeline.history.agreed_trades import find_agreed
+from node.pipeline.history.trade_names import name_trade
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.pipeline.settlement.holds import list_left_to_firm
+from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.break_groups import DAYS
@@ -147,7 +149,7 @@ def _build_fail_item(
 ) -> QueueItem:
     view, lei = builder.view, builder.institution
     waits = (dict(one.finding.values) for one in issues if one.finding and one.finding.is_of_position)
-    earlier = next((one["trade"] for one in waits if "trade" in one), None)
+    others = list(dict.fromkeys(one["trade"] for one in waits if "trade" in one))
     texts = list({one.text.identity: one.text for one in issues}.values())
     other = trade.investor if trade.broker == lei else trade.broker
     first = min(issues, key=lambda issue: list(WaitsFor).index(classify_turn(issue.acts, issue.whose)))
@@ -157,7 +159,8 @@ def _build_fail_item(
         key=build_item_key("settlement", trade.id, str(trade.changed), *(one.identity for one in texts)),
         group=fail_key(other, texts[0]),
         columns=_compare_settlement(builder, trade, issues),
-        compared=(earlier and compare_trades(view, lei, earlier, trade.id)) or None,
+        compared=(others and compare_trades(view, lei, others[0], trade.id)) or None,
+        cited=tuple((name_trade(view.connection, one, role_in(trade, lei)), one) for one in others),
         title=join_words("join_sentences", (one.title for one in texts)),
         step=texts[0].step or (words("advice_their_fail") if issues[0].acts is Acts.THEY else None),
         note=read_settlement(view.connection, lei, trade.id).summary,

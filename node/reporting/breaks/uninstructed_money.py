@@ -58,7 +58,8 @@ def total_uninstructed(items: Iterable[QueueItem], *, is_complete: bool) -> Unin
     if not trades:
         return None
     amounts = ((currency, abs(amount)) for funds in trades.values() for currency, amount in funds)
-    return UninstructedMoney(trades=len(trades), totals=total_by_currency(amounts), complete=is_complete)
+    totals = total_by_currency(amounts)
+    return UninstructedMoney(trades=len(trades), totals=totals, complete=is_complete, ids=frozenset(trades))
 
 
 def describe_uninstructed(money: UninstructedMoney) -> Words:

@@ -11,18 +11,22 @@ from operator import itemgetter
 from typing import Any, Final
 
 from adapters.messages import code_of
+from canonical.amounts import plain
 from canonical.problems import Problem, Rule
+from canonical.trade import Side
+from node.pipeline.history.trade_outline import TradeOutline, add_up
 from node.pipeline.tables.standing_answers import QUESTION_CODES
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.queue_models import QueueCause, QueueItem, RejectedTrade
 from node.reporting.breaks.settlement_fails import KEY_CHARACTERS
 from node.reporting.inspection.store_reader import StoreReader
 
 QUESTIONS_PATH = "/questions"
+REJECTED_PATH = "/rejected"
 PROBLEMS_MAX: Final = 2  # of one rejected message
 NAMED_MAX: Final = 3  # references listed per fault
 MISSING_NAMED_MAX: Final = 10  # references listed per file
@@ -49,7 +53,27 @@ def build_rejection_item(
 ) -> QueueItem:
     """Build the queue item of a rejected message that no open trade shows."""
     fields, reference = describe_rejection(one, files), one.reference or one.file_name or NO_NAME
+    fields |= _describe_trade(builder, one.outlines)
     return builder.without_trade(one.at, QueueCause.REJECTED, key=one.key, reference=reference, **fields)
+
+
+def _describe_trade(builder: QueueItemBuilder, outlines: Sequence[TradeOutline]) -> dict[str, Any]:
+    """Return an item's fields for what its trades have in common, and their value if all have one."""
+    isin, lei, side, currency = (
+        values.pop() if len(values := {getattr(one, name) for one in outlines}) == 1 else ""
+        for name in ("isin", "counterparty", "side", "currency")
+    )
+    quantity = add_up(one.quantity for one in outlines) if isin and side else None
+    value = add_up(one.value for one in outlines) if currency else None
+    trade = RejectedTrade(
+        security=builder.name_security(isin) if isin else untranslated(""),
+        side=Side(side) if side in list(Side) else None,
+        quantity=plain(quantity) if quantity else None,
+        counterparty=builder.view.name_of(lei) if lei else "",
+        counterparty_lei=lei,
+    )
+    amount = {"amount": plain(value), "currency": currency} if value else {}
+    return {"rejected": trade, **amount} if isin or lei or value else {}
 
 
 def describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) -> dict[str, Any]:
@@ -58,18 +82,22 @@ def describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) ->
     problems = [one for one in refusal.problems if distinct[one.field, one.rule] is one][:PROBLEMS_MAX]
     file = files.get(refusal.file.arrival) if refusal.file is not None else None
     why = join_words("join_sentences", map(describe_problem, problems))
-    is_question = any(code_of(one.text).get("code") in QUESTION_CODES for one in refusal.problems)
     return {
         "group": QueueCause.REJECTED.value,
         "title": _name_rejection(refusal, why),
         "summary": words("queue_rejected_short", problems=why),
-        "step": words("advice_question") if is_question else suggest_resending(refusal),
-        **({"link": QUESTIONS_PATH} if is_question else {}),
+        "step": words("advice_question") if has_question(refusal.problems) else suggest_resending(refusal),
+        "link": f"{REJECTED_PATH}/{refusal.key}",
         "note": file,
         "message": refusal.reference or None,
         "file": refusal.file_name or None,
         "dismissible": refusal.key,
     }
+
+
+def has_question(problems: Iterable[Problem]) -> bool:
+    """Return whether a rejection asks its firm about a table's layout."""
+    return any(code_of(one.text).get("code") in QUESTION_CODES for one in problems)
 
 
 def _name_rejection(refusal: RejectionSummary, why: Words) -> Words:

@@ -178,6 +178,17 @@ def list_trade_rejections(view: StoreReader, institution: str, trade: IndexedTra
     return [found[name].refusal for name in reversed(mentioning) if name in state.waiting]
 
 
+def list_unresolved(view: StoreReader, institution: str) -> list[ScannedRejection]:
+    """List a firm's unresolved rejections as of now, however long that takes: one may be about to be sent."""
+    state, finder = _resume(view, institution, read_checkpoint(view, institution)), RejectionFinder()
+    size = count_entries(view.connection)
+    _add_new(view, institution, state, finder, size)
+    _drop_gone(view, institution, state)
+    while _resolve_some(view, institution, state, finder, size):
+        pass
+    return list(finder.load(view, state.waiting).values())
+
+
 def _resume(view: StoreReader, institution: str, saved: str | None) -> _Checkpoint:
     """Parse a saved checkpoint, or start again if there is none for the institution's present clients."""
     state = _Checkpoint.model_validate_json(saved) if saved else None

@@ -42,12 +42,6 @@ def list_verdicts(queue: WorkQueue) -> dict[str, TradeVerdict]:
     return {trade: decide_verdict(items) for trade, items in by_trade.items()}
 
 
-def find_action_required(queue: WorkQueue) -> frozenset[str]:
-    """Return the ids of the trades on which the firm must act."""
-    verdicts = list_verdicts(queue)
-    return frozenset(trade for trade, verdict in verdicts.items() if verdict.waits_for is WaitsFor.US)
-
-
 def name_trades(item: QueueItem) -> set[str]:
     """Return the ids of an item's trades. A difference from the books can have several."""
     names = {trade.id for trade in (item.trade, item.guest_trade) if trade is not None}

@@ -7,6 +7,7 @@ The node's status:
     status                             collects `yakujo status`
     heartbeat, processes, host_status  the running node, its processes and its two hosts
     members, replicas, mirror_status   the members and their clocks; the ledger's replicas and mirror
+    upgrade_status                     an upgrade that is not final, and what waits for it
     market_notices                     how markets, calendars and signed cycles have drifted apart
     client_traffic, config_errors,     clients' message counts, faulty files and waiting messages
     unknown_codes

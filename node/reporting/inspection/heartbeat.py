@@ -11,7 +11,7 @@ import structlog
 from pydantic import BaseModel, ConfigDict, ValidationError
 
 from adapters.clock import epoch_seconds
-from adapters.link import ConnectedLink, Link, LogonLink, RefusedLogon, SessionLink, SessionStatus
+from adapters.link import ConnectedLink, Link, LogonLink, RefusedLogon, SessionLink, SessionStatus, implements
 from node.consortium.watchdog.state import WatchdogState
 
 HEARTBEAT_FILE = "pulse.json"
@@ -145,9 +145,9 @@ def _write(path: Path, pulse: Heartbeat) -> None:
 
 def collect_sessions(links: Mapping[str, Link], refused: Iterable[RefusedLogon] = ()) -> ConnectedSessions:
     """Collect the client sessions of all links. refused: logons refused elsewhere, as by the API."""
-    found = [link for link in links.values() if isinstance(link, SessionLink)]
-    connected = [link for link in links.values() if isinstance(link, ConnectedLink)]
-    with_logons = [link for link in links.values() if isinstance(link, LogonLink)]
+    found = [link for link in links.values() if implements(link, SessionLink)]
+    connected = [link for link in links.values() if implements(link, ConnectedLink)]
+    with_logons = [link for link in links.values() if implements(link, LogonLink)]
     return ConnectedSessions(
         engine=next((link.child_pid for link in found if link.child_pid is not None), None),
         sessions=tuple(status for link in connected for status in link.status()),

@@ -16,7 +16,9 @@ class HostStatus(OutputModel):
     active_host, epoch: by the ledger; None and 0 before takeover is possible. has_lease: this host may serve
     clients. other_silent_seconds: since the other host last responded. behind_blocks: those that the standby
     has yet to apply; None if unknown. behind_seconds: since it last had them all. settings_differ: the parts
-    of the settings that differ between the hosts.
+    of the settings that differ between the hosts; only keys are compared across releases. other_release: as
+    last reported. skipped_from: the first of its firms' entries that the standby has skipped, because a later
+    release wrote it. The standby then does not take over.
     """
 
     host: str
@@ -29,6 +31,9 @@ class HostStatus(OutputModel):
     behind_blocks: int | None
     behind_seconds: float | None
     settings_differ: tuple[str, ...]
+    release: str | None = None
+    other_release: str | None = None
+    skipped_from: int | None = None
 
     @property
     def lines(self) -> tuple[tuple[str, str], ...]:
@@ -39,8 +44,14 @@ class HostStatus(OutputModel):
         standby = "standby, waiting" if is_named else f"standby of {self.active_host or 'the primary'}"
         role = f"active, {lease}" if is_active else standby
         lag = f"{self.behind_blocks} blocks behind" if self.behind_blocks is not None else "lag unknown"
-        differ = f"differ in {', '.join(self.settings_differ)}" if self.settings_differ else "equal"
-        seen = f"{self.other_host}, seen {self.other_silent_seconds:.0f} s ago, settings {differ}"
+        if self.skipped_from is not None:
+            lag = f"cannot take over: it has skipped entries of a later release; {lag}"
+        elif self.release != self.other_release and self.other_release is not None:
+            lag += f", on release {self.other_release if is_active else self.release}"
+        same = "equal" if self.other_release == self.release else "not compared"
+        differ = f"differ in {', '.join(self.settings_differ)}" if self.settings_differ else same
+        release = f"release {self.other_release or 'unknown'}"
+        seen = f"{self.other_host}, {release}, seen {self.other_silent_seconds:.0f} s ago, settings {differ}"
         silent = f"no response for {self.other_silent_seconds:.0f} s"
         count = self.epoch - 1  # the first host starts epoch 1 itself
         takeovers = f"takeovers so far: {count}" if self.epoch else "takeover is not enabled"

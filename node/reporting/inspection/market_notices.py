@@ -26,6 +26,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.consortium.setup.shipped_markets import get_shipped_folder, load_shipped
 from node.core.store.store import read_setting, save_setting
 from node.pipeline.publishing.capabilities import Capability, list_lacking
+from node.pipeline.publishing.upgrade_state import is_pending
 
 _RECORD: Final = "cycle departures"
 _DAYS_NAMED: Final = 3
@@ -68,13 +69,16 @@ def list_waiting_markets(
 def find_release_obstacle(
     connection: sqlite3.Connection, state: NetworkState, sp: str, securities: Sequence[str]
 ) -> str:
-    """Return why a first market for XS bonds must wait for another node's upgrade; else empty."""
+    """Return why a first market for XS bonds must wait for a node's upgrade; else empty."""
     is_known = any(INTERNATIONAL in one.securities for one in state.now.markets)
     if is_known or INTERNATIONAL not in securities:
         return ""
     others = [one.sp for one in state.now.nodes if one.sp != sp]
     if names := " and ".join(list_lacking(connection, Capability.CURRENCY_CALENDARS, others)):
         return f"the release of {names} ignores the holidays of a bond's currency: wait for the upgrade"
+    # The earlier release, to which this node can still go back, would ignore them too.
+    if is_pending(connection, sp) and list_lacking(connection, Capability.CURRENCY_CALENDARS, [sp]):
+        return "this node's upgrade is not final: run `yakujo node finalize` first"
     return ""
 
 

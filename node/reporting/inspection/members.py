@@ -17,9 +17,11 @@ from node.consortium.network_state.ledger_time import (
 )
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
+from node.core.base.version import UNNUMBERED
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.host_epoch import EPOCH_SPAN
 from node.core.store.store import fetch_all
+from node.pipeline.publishing.upgrade_state import is_pending, read_node_release
 
 EXPIRES_DAYS_MIN = 30
 AHEAD_SECONDS_MAX = 10.0
@@ -31,6 +33,8 @@ class MemberStatus(OutputModel):
 
     signed_size: the largest ledger size that it has signed. agrees: this node has the same ledger at that
     size. lag: entries since then. All three are None if it has signed no checkpoint.
+    release: as its active host has last announced it; None if it has never run. is_upgrade_pending: it has
+    yet to finalize its upgrade to that release.
     """
 
     sp: str
@@ -39,6 +43,8 @@ class MemberStatus(OutputModel):
     signed_size: int | None
     agrees: bool | None
     lag: int | None
+    release: str | None = None
+    is_upgrade_pending: bool = False
 
 
 class AddedNodeStatus(MemberStatus):
@@ -59,7 +65,7 @@ def list_member_statuses(
     connection: sqlite3.Connection, network_state: NetworkState, size: int
 ) -> tuple[MemberStatus, ...]:
     """Return the status of every member, for a ledger of `size` entries."""
-    return tuple(_member(connection, member.sp, size) for member in network_state.now.members)
+    return tuple(_member(connection, network_state, member.sp, size) for member in network_state.now.members)
 
 
 def list_added_nodes(
@@ -67,7 +73,7 @@ def list_added_nodes(
 ) -> tuple[AddedNodeStatus, ...]:
     """Return the status of every added node, for a ledger of `size` entries."""
     return tuple(
-        AddedNodeStatus(**dict(_member(connection, one.sp, size)), owner=one.provider)
+        AddedNodeStatus(**dict(_member(connection, network_state, one.sp, size)), owner=one.provider)
         for one in network_state.now.added_nodes
     )
 
@@ -101,7 +107,7 @@ def list_open_votes(network_state: NetworkState, sp: str) -> Iterator[str]:
             )
 
 
-def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStatus:
+def _member(connection: sqlite3.Connection, network_state: NetworkState, sp: str, size: int) -> MemberStatus:
     block = connection.execute(
         "SELECT seq, block FROM archive WHERE sp = ? AND fault IS NULL ORDER BY seq DESC LIMIT 1", (sp,)
     ).fetchone()
@@ -116,6 +122,8 @@ def _member(connection: sqlite3.Connection, sp: str, size: int) -> MemberStatus:
         signed_size=signed[0][0] if signed else None,
         agrees=bool(signed[0][1]) if signed else None,
         lag=size - signed[0][0] if signed else None,
+        release=read_node_release(connection, sp) or (UNNUMBERED if sp in network_state.installed else None),
+        is_upgrade_pending=is_pending(connection, sp),
     )
 
 

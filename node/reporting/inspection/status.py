@@ -20,6 +20,7 @@ from node.consortium.network_state.rules_consent import list_unsigned_rules
 from node.consortium.setup.data_folder import is_fresh_from_backup, is_running
 from node.consortium.watchdog.state import GRAVE, WatchdogState
 from node.core.base.output_model import OutputModel
+from node.core.base.version import read_release
 from node.core.ledger.block import Block, parse_archived_block
 from node.core.store import delivery_table
 from node.core.store.alarms import active_alarms
@@ -85,6 +86,7 @@ from node.reporting.inspection.processes import NodeProcess, list_processes
 from node.reporting.inspection.replicas import count_replicas
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.unknown_codes import AwaitedCode, find_missing_securities, list_awaited_codes
+from node.reporting.inspection.upgrade_status import PendingUpgrade, read_pending_upgrade
 
 SILENT_SECONDS_MAX = 15.0
 UNREAD_SECONDS_MAX = 60.0
@@ -148,10 +150,13 @@ class NodeStatus(OutputModel):
     disk of archived days, if it is not that of the data folder. unknown_codes: those for which messages wait.
     replicas: of the ledger, by this node's files; `guard` has the measured count. mirror: its folder.
     market_notices: shipped markets and calendars, or signed cycles, that differ from the network's markets.
+    release: this installation's. upgrade: None once it is final.
     """
 
     sp: str
     network: str
+    release: str = Field(default_factory=read_release)
+    upgrade: PendingUpgrade | None = None
     state: NodeState
     waits: ContractWait | None
     votes: tuple[str, ...] = ()
@@ -257,7 +262,8 @@ def read_node_status(
 def _of_members(view: StoreReader, size: int) -> dict[str, Any]:
     members = list_member_statuses(view.connection, view.network_state, size)
     added = list_added_nodes(view.connection, view.network_state, size)
-    return {"members": members, "added_nodes": added, "agreed_size": agreed_size(members)}
+    upgrade = read_pending_upgrade(view.connection, view.network_state, view.settings.sp)
+    return {"members": members, "added_nodes": added, "agreed_size": agreed_size(members), "upgrade": upgrade}
 
 
 def _counted(counts: Counts) -> dict[str, Any]:

@@ -21,7 +21,7 @@ from node.reporting.stats.tally import on_time_ratio, summarize_durations
 
 Key = TypeVar("Key", bound=Hashable)
 
-TRADES, BREAKS, TIMED, FAILS = "trades", "breaks", "timed", "fails"
+TRADES, DUE, BREAKS, TIMED, FAILS = "trades", "due", "breaks", "timed", "fails"
 CAUSE_PREFIX = "cause."  # no page links to these figures, but addresses that users have saved do
 NO_CAUSE = Cause("")  # of a break in which no field differs, such as funds that do not add up
 _MINUTE = 60_000_000  # microseconds
@@ -34,6 +34,8 @@ def name_figures(trade: PeriodTrade) -> Iterator[str]:
     """Yield the name of each figure in which a trade counts."""
     yield TRADES
     yield trade.standing
+    if trade.standing is not TradeOutcome.CANCELLED:
+        yield DUE
     if trade.statistics.to_match is not None:
         yield TIMED
         yield DURATIONS[bisect_right(_LIMITS, trade.statistics.to_match)]
@@ -83,7 +85,7 @@ class PeriodFigures:
     @property
     def due(self) -> int:
         """The number of trades that were not cancelled."""
-        return self.counts[TRADES] - self.counts[TradeOutcome.CANCELLED]
+        return self.counts[DUE]
 
     @property
     def on_time_share(self) -> Decimal | None:

@@ -156,8 +156,7 @@ def build_touch_report(
         groups[one.cause, one.counterparty].append(one)
     active = sorted({*trades, *(one.day for one in touches)})
     causes = [_rank(view, lei, group, active) for group in groups.values()]
-    # A rejected file has no reference, so each counts by itself.
-    messages = len({(one.day, one.reference or place) for place, one in enumerate(touches) if not one.trade})
+    messages = len(list_stopped_messages(touches))
     touched = len({one.trade for one in touches if one.trade})
     count = max(sum(trades.values()), touched)  # another process may have indexed more meanwhile
     whole, straight = count + messages, count - touched
@@ -175,11 +174,24 @@ def build_touch_report(
     )
 
 
+def list_stopped_messages(touches: Iterable[Touch]) -> list[Touch]:
+    """Return one touch for each message that belongs to no trade."""
+    # A rejected file has no reference, so each counts by itself.
+    found = {(one.day, one.reference or place): one for place, one in enumerate(touches) if not one.trade}
+    return list(found.values())
+
+
+def select_frequent_subjects(group: Sequence[Touch]) -> dict[str, list[Touch]]:
+    """Return the touches of one cause under its most frequent subjects."""
+    subjects = Counter(one.subject for one in group if one.subject).most_common(SUBJECTS_MAX)
+    return {name: [one for one in group if one.subject == name] for name, _ in subjects}
+
+
 def _rank(view: StoreReader, lei: str, group: Sequence[Touch], days: Sequence[date]) -> RankedCause:
     cause, other, half = group[0].cause, group[0].counterparty, len(days) // 2
     earlier = sum(one.day < days[half] for one in group)
     later = _average(len(group) - earlier, len(days) - half)
-    subjects = Counter(one.subject for one in group if one.subject).most_common(SUBJECTS_MAX)
+    subjects = select_frequent_subjects(group)
     advice = choose_advice(view, lei, group)
     return RankedCause(
         cause=cause,
@@ -189,8 +201,8 @@ def _rank(view: StoreReader, lei: str, group: Sequence[Touch], days: Sequence[da
         touches=len(group),
         trades=sum(one.trade is not None for one in group),
         trend=TouchTrend(earlier=_average(earlier, half), later=later) if half else None,
-        subjects=tuple(name for name, _ in subjects),
-        subject_touches=sum(count for _, count in subjects),
+        subjects=tuple(subjects),
+        subject_touches=sum(map(len, subjects.values())),
         cure=advice.text,
         cure_kind=advice.kind,
     )

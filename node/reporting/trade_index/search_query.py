@@ -50,6 +50,10 @@ _STATUSES = {
     **dict.fromkeys(("変更の同意待ち", "取消の同意待ち"), (TradeStatus.CHANGE_REQUESTED,)),
 }
 _NEEDS_READER = "要対応"
+_OVERDUE = ("overdue", "期限超過")
+UNINSTRUCTED = (
+    "uninstructed"  # no SettlementState: the agreed trades of Today's headline, whatever holds them
+)
 _REJECTED = {
     "貴社が否認": (True,),
     "相手方が否認": (False,),
@@ -65,12 +69,14 @@ _SETTLEMENT = {  # the labels of SettlementState; "cancelled" finds cancelled tr
     "送信中": "sending",
     "指図済": "instructed",
     "決済済": "settled",
-    "未指図": "none",
+    "指図なし": "none",
+    "未指図": UNINSTRUCTED,
 }
 _PHRASES = {
     "at risk": "要確認",
     "cancellation pending": "取消依頼中",
     "not instructed": "未指図",
+    "no instruction": "指図なし",
     "rejected by you": "貴社が否認",
     "rejected by the other side": "相手方が否認",
     **dict.fromkeys(("needs you", "need you", "貴社の対応待ち", "貴社の対応が必要"), _NEEDS_READER),
@@ -126,7 +132,7 @@ class SearchQuery:
     account. counterparty: part of a name, LEI or BIC. amount_from, amount_to: as IndexedTrade.amount.
     figures: each an amount, quantity or price. side: the investor's. is_silent: the user's side has sent
     nothing. needs_reader: the user's side must act; the index cannot tell, so the caller puts the ids in
-    `only`. before: `next` of the previous page.
+    `only`. is_overdue: likewise, and the deadline has passed. before: `next` of the previous page.
     """
 
     words: tuple[str, ...] = ()
@@ -142,6 +148,7 @@ class SearchQuery:
     is_silent: bool | None = None
     rejected: tuple[bool, ...] = ()  # rejected trades only: True by the user's side, False by the other
     needs_reader: bool = False
+    is_overdue: bool = False
     settlement: frozenset[str] = frozenset()  # states; the caller resolves them like `needs_reader`
     only: frozenset[str] | None = None
     traded: DateRange | None = None
@@ -156,6 +163,15 @@ class SearchQuery:
         """Whether the query filters on figures, dates or statuses, which are columns of the index."""
         limits = (self.amount_from, self.amount_to, self.traded, self.coming, self.settles)
         return bool(self.statuses or self.figures) or any(limit is not None for limit in limits)
+
+    @property
+    def needs_queue(self) -> bool:
+        """Whether a condition is decided by the firm's work queue."""
+        return self.needs_reader or self.is_overdue or UNINSTRUCTED in self.settlement
+
+    def narrow(self, trades: frozenset[str]) -> "SearchQuery":
+        """Return the query, limited further to the trades with these ids."""
+        return replace(self, only=trades if self.only is None else self.only & trades)
 
     def check(self) -> None:
         """Raise SearchLimitError if the query has too many characters or words."""
@@ -218,6 +234,8 @@ class _QueryParser:
                 self._search = replace(self._search, rejected=_REJECTED[word])
             elif word == _NEEDS_READER:
                 self._search = replace(self._search, needs_reader=True)
+            elif word in _OVERDUE:
+                self._search = replace(self._search, is_overdue=True)
             elif word in _SETTLEMENT:
                 self._search = replace(self._search, settlement=self._search.settlement | {_SETTLEMENT[word]})
             elif word in _SIDES:

@@ -8,7 +8,8 @@ The frame:
     plain_lxml, plain_nats, plain_quickfix   baselines: the same work by the libraries alone
 
 Single components:
-    parsers, files, pure                     parsing; a large file; the steps without I/O
+    parsers, pure                            parsing; the steps without I/O
+    files, large_table, one_file             a large file, by field rules or as a firm's own table
     ledger, blocks                           the ledger, and one block's path through it
     matching, market, open_state             the matching, its random trades and its stored state
     api                                      a client's latency while another requests statistics
@@ -30,5 +31,6 @@ One node:
 Real daemons:
     whole_path, whole_network                from the firms' FIX sessions to the custodians' files
     close, close_network                     the burst at the close
+    fund_by_fund, fund_by_fund_network       a block whose funds are confirmed and affirmed singly
     soak, soak_samples                       memory, open files and latency under an hour's load
 """

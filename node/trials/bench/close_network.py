@@ -6,7 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import closing
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
@@ -37,11 +37,16 @@ _CUSTODIAN: Final = {
 }
 
 
-class _LargeManager(DemoFirm):
+@dataclass(frozen=True)
+class LargeManager(DemoFirm):
+    """An asset manager with many numbered funds."""
+
+    fund_count: int = FUNDS_MAX
+
     @cached_property
     @override
     def funds(self) -> tuple[DemoFund, ...]:
-        return tuple(DemoFund(f"{self.letter}JP{number:03}", "") for number in range(1, FUNDS_MAX + 1))
+        return tuple(DemoFund(f"{self.letter}JP{number:03}", "") for number in range(1, self.fund_count + 1))
 
 
 class CloseNetwork(WholePathNetwork):
@@ -51,7 +56,7 @@ class CloseNetwork(WholePathNetwork):
         super().__init__(program, folder, 1)
         self._processes = processes
         self._managers = [
-            _LargeManager(**asdict(replace(one, sp=BROKER.sp, format="fix"))) for one in MANAGERS
+            LargeManager(**asdict(replace(one, sp=BROKER.sp, format="fix"))) for one in MANAGERS
         ]
         self._firms = (BROKER, *self._managers)
         codes = (f"JP3{number:05}000" for number in range(SECURITIES))

@@ -187,13 +187,19 @@ def _choose_nodes(options: BenchOptions) -> tuple[ComparedNode, ComparedNode]:
     count, older = options.processes or 1, options.older or 0
     node = partial(ComparedNode, investors=INVESTORS if options.processes else 1, processes=count)
     if options.beside is not None:
-        pythons = [python for name in PYTHONS if (python := options.beside.absolute() / name).exists()]
-        if not pythons:
-            raise DemoError(f"{options.beside} has no {' or '.join(PYTHONS)}: install that release first")
-        return node("this release", older=older), node(str(options.beside), python=pythons[0], processes=1)
+        python = find_python(options.beside)
+        return node("this release", older=older), node(str(options.beside), python=python, processes=1)
     if older or options.processes is None:
         return node(f"{older:,} messages in the store", older=older), node("empty store")
     return node(f"{count} processes"), node("1 process", processes=1)
+
+
+def find_python(release: Path) -> Path:
+    """Return the Python of a release's checkout or environment. Raises DemoError if it has none."""
+    pythons = [python for name in PYTHONS if (python := release.absolute() / name).exists()]
+    if not pythons:
+        raise DemoError(f"{release} has no {' or '.join(PYTHONS)}: install that release first")
+    return pythons[0]
 
 
 def measure_processes(folder: Path, options: BenchOptions, progress: RunProgress) -> Figures:

@@ -21,7 +21,9 @@ from node.trials.bench.comparison import (
 from node.trials.bench.diagnosis import DiagnosisReport, measure_diagnosis
 from node.trials.bench.end_to_end import BenchReport, measure_node
 from node.trials.bench.files import FilesReport, measure_files
+from node.trials.bench.fund_by_fund import FundByFundReport, measure_fund_by_fund
 from node.trials.bench.history import HistoryReport, measure_history
+from node.trials.bench.large_table import LargeTableReport, measure_large_table
 from node.trials.bench.ledger import LedgerReport, measure_ledger
 from node.trials.bench.matching import MatchingReport, measure_matching
 from node.trials.bench.options import BenchOptions
@@ -41,6 +43,7 @@ AnyReport = (
     | FixBenchReport
     | SwiftReport
     | FilesReport
+    | LargeTableReport
     | ApiBenchReport
     | PageBenchReport
     | ProcessesReport
@@ -48,6 +51,7 @@ AnyReport = (
     | SoakReport
     | WholePathReport
     | CloseReport
+    | FundByFundReport
 )
 
 
@@ -102,12 +106,22 @@ BENCHMARKS: Final = {
     "close": Benchmark(
         measure_close, CloseReport, lambda o: (120 + o.messages / 20) * (3 if o.beside else 1)
     ),
+    "funds": Benchmark(
+        measure_fund_by_fund,
+        FundByFundReport,
+        lambda o: (30 + o.runs * o.funds * (400 + o.funds) / 10_000) * (3 if o.beside else 1),
+    ),
     "ledger": Benchmark(measure_ledger, LedgerReport, lambda o: 10 + 5 * o.runs),
     "matching": Benchmark(measure_matching, MatchingReport, lambda _: 240),
     "diagnosis": Benchmark(measure_diagnosis, DiagnosisReport, lambda o: o.pairs / 50),
     "fix": Benchmark(measure_fix, FixBenchReport, lambda o: o.runs),
     "swift": Benchmark(measure_swift, SwiftReport, lambda o: o.runs),
     "files": Benchmark(measure_files, FilesReport, lambda o: 180 * o.runs),
+    "table": Benchmark(
+        measure_large_table,
+        LargeTableReport,
+        lambda o: (30 + o.runs * (3 + o.messages / 120)) * (3 if o.beside else 1),
+    ),
     "api": Benchmark(measure_api, ApiBenchReport, lambda o: 15 + 20 * o.runs),
     "page": Benchmark(
         measure_page, PageBenchReport, lambda o: 40 * (o.runs + 1) + (o.older or OLDER) / 1_500

@@ -42,9 +42,9 @@ from node.trials.drill.release_setup import found_providers
 SILENT_SECONDS_MAX: Final = 120.0
 _FILES_POLL_SECONDS, _STORE_POLL_SECONDS = 0.005, 0.1
 _AGREED: Final = "MAGR"
-_DELIVERED: Final = re.compile(r"(?:\x01154=|\x01118=|:19A::SETT//JPY)(\d+)|\x0158=[^\x01]*?(MAGR)")
+DELIVERED: Final = re.compile(r"(?:\x01154=|\x01118=|:19A::SETT//JPY)(\d+)|\x0158=[^\x01]*?(MAGR)")
 """A fund's net amount in a copy or an instruction, or the status in the result of an agreed trade."""
-_CUSTODIAN: Final = {"drop_copy": "agreed", "instructions": ["MT541", "MT543"]}
+CUSTODIAN: Final = {"drop_copy": "agreed", "instructions": ["MT541", "MT543"]}
 
 
 class WholePathNetwork:
@@ -108,7 +108,7 @@ class WholePathNetwork:
 
     def _add_banks(self) -> None:
         for firm in self._firms:
-            self._add_bank(custodian_of(firm), _CUSTODIAN)
+            self._add_bank(custodian_of(firm), CUSTODIAN)
         trust_bank = replace(self._firms[1], client=TRUST_BANK.client)
         self._add_bank(trust_bank, {"copies": {"confirmation": "MT515"}, "result": "MT509"})
 
@@ -125,7 +125,8 @@ class WholePathNetwork:
             for entry in build_ssi_entries(state, firm):
                 queue_public(connection, entry)
         ready = "standing_detail JOIN instructing USING (institution) WHERE institution = ?"
-        await self._wait(lambda: count_rows(provider, ready, firm.lei) > 0, "the SSIs")
+        count = 1 if firm is BROKER else len(firm.funds)
+        await self._wait(lambda: count_rows(provider, ready, firm.lei) >= count, "the SSIs")
 
     def _load_state(self, provider: DemoProvider) -> NetworkState:
         return NetworkState(load_network(provider.folder / NETWORK_FILE))
@@ -185,7 +186,7 @@ class WholePathNetwork:
     def _receive(self, client: str, raw: bytes) -> tuple[()]:
         """Count a delivery. Return the client's replies: it has none."""
         self._last_progress = time.monotonic()
-        self._due.subtract((client, net or status) for net, status in _DELIVERED.findall(raw.decode()))
+        self._due.subtract((client, net or status) for net, status in DELIVERED.findall(raw.decode()))
         return ()
 
     def _collect_files(self) -> bool:

@@ -28,6 +28,7 @@ The run:
     runner                                     starts, plays and stops everything; start here
     program, provider_setup, providers         each provider's executable, folder and daemon
     replay                                     plays the earlier days
+    tour                                       the web page that guides a visitor after the play
     stall_watch, errors                        abort a run that makes no progress
 
 The checks:
@@ -39,7 +40,7 @@ The checks:
 import asyncio
 import signal
 import tempfile
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -67,7 +68,21 @@ from node.trials.demo.report import DemoDurations, DemoReport, build_report
 from node.trials.demo.runner import Demo
 from node.trials.demo.scenario import Scenario
 from node.trials.demo.scenario_builder import build_scenario
-from node.trials.demo.tables import print_details, print_sign_in_links, print_summary, show_progress
+from node.trials.demo.tables import (
+    print_details,
+    print_short_summary,
+    print_summary,
+    print_tour_address,
+    show_progress,
+)
+from node.trials.demo.tour.site import TourSite
+from node.trials.demo.tour.steps import is_tour_ready
+from node.trials.demo.tour.trades import (
+    add_tour_securities,
+    declare_automatic_affirmations,
+    grant_mandates,
+    send_tour_trades,
+)
 from node.trials.replay_clock import ReplayClock
 
 __all__ = [
@@ -77,8 +92,9 @@ __all__ = [
     "DemoProvider",
     "DemoReport",
     "print_details",
-    "print_sign_in_links",
+    "print_short_summary",
     "print_summary",
+    "print_tour_address",
     "run_demo",
 ]
 
@@ -101,13 +117,13 @@ class DemoOptions:
 
 
 Result = TypeVar("Result")
-ReportCallback = Callable[[DemoReport, Sequence[DemoProvider]], None]
+ReportCallback = Callable[[DemoReport, str], None]
 
 
 def run_demo(options: DemoOptions, stay: ReportCallback | None = None) -> DemoReport:
     """Run the demo and return its report. Raises DemoError if it cannot run at all.
 
-    stay: called with the report while the providers still run; they then keep running until Ctrl-C.
+    stay: called with the report and the tour's address; the providers then keep running until Ctrl-C.
     """
     return run_in_folder(options.folder, "demo", lambda folder: _play(options, folder, stay))
 
@@ -142,19 +158,12 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
     clock = ReplayClock(folder / "clock")
     clock.advance_to(earlier.steps[0].at - timedelta(minutes=2))
     began = loop.time()
-    plan = add_to_plan(add_english_names(build_network_plan(EXTRA_MANAGERS)), days[-1].traded)
-    prepared = partial(prepare_providers, planned=plan, also=(*EXTRA_MANAGERS, *THIRD_PARTIES), sftp=True)
-    demo = Demo(scenario, folder, prepared, THIRD_PARTIES, EXTRA_MANAGERS)
-    for provider in demo.providers.values():
-        add_custodians(provider, INSTRUCTING, all_markets=True)
-        grant_fund_management(provider, INSTRUCTING)
-        allow_guests(provider)
-        provider.program = replace(provider.program, command=clock.command)
+    demo = _set_up(options, scenario, folder, days[-1], clock)
     sponsor = demo.providers[GUEST.sp]
-    add_pages(demo.providers if options.pages else {sponsor.sp: sponsor}, demo.firms)
     async with AsyncExitStack() as stack:
+        progress = await stack.enter_async_context(AsyncExitStack())
         if not options.quiet:
-            await stack.enter_async_context(show_progress(demo, Console(stderr=True)))
+            await progress.enter_async_context(show_progress(demo, Console(stderr=True)))
         await stack.enter_async_context(demo)
         await wait_for_ssis(demo, INSTRUCTING)
         ready = loop.time()
@@ -172,9 +181,43 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
         seconds = seconds.model_copy(update={"check": loop.time() - played})
         report = report.model_copy(update={"seconds": seconds})
         if stay is not None:
-            stay(report, tuple(demo.providers.values()))
+            address = await _start_tour(demo, days[-1])
+            await progress.aclose()
+            stay(report, address)
             await wait_for_interrupt(demo)
     return report
+
+
+def _set_up(
+    options: DemoOptions, scenario: Scenario, folder: Path, dates: TradeDates, clock: ReplayClock
+) -> Demo:
+    """Write the providers' folders. dates: of the latest day."""
+    plan = add_to_plan(add_english_names(build_network_plan(EXTRA_MANAGERS)), dates.traded)
+    plan = add_tour_securities(plan)
+    prepared = partial(prepare_providers, planned=plan, also=(*EXTRA_MANAGERS, *THIRD_PARTIES), sftp=True)
+    demo = Demo(scenario, folder, prepared, THIRD_PARTIES, EXTRA_MANAGERS)
+    for provider in demo.providers.values():
+        add_custodians(provider, INSTRUCTING, all_markets=True)
+        grant_fund_management(provider, INSTRUCTING)
+        allow_guests(provider)
+        provider.program = replace(provider.program, command=clock.command)
+    declare_automatic_affirmations(demo)
+    sponsor = demo.providers[GUEST.sp]
+    add_pages(demo.providers if options.pages else {sponsor.sp: sponsor}, demo.firms)
+    return demo
+
+
+async def _start_tour(demo: Demo, dates: TradeDates) -> str:
+    """Prepare the tour and serve it until the demo stops. Return its address."""
+    await grant_mandates(demo)
+    await send_tour_trades(demo, dates)
+    site = TourSite(demo.providers)
+    demo.spawn(site.serve(), "tour")
+    await demo.wait_unless_stalled(
+        lambda: demo.is_at_rest() and is_tour_ready(demo.providers) and site.is_listening(),
+        "the tour is ready",
+    )
+    return site.address
 
 
 def script_latest_day(options: DemoOptions, dates: TradeDates) -> Scenario:

@@ -15,7 +15,16 @@ from node.consortium.setup.node_folder import write_toml_data
 from node.pipeline.preview.models import UNKNOWN
 from node.trials.demo.earlier_days import PageCorrection
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import BROKER, MANAGER_A, DemoFirm
+from node.trials.demo.market import (
+    BROKER,
+    MANAGER_A,
+    MANAGER_B,
+    MANAGER_C,
+    MANAGER_D,
+    MANAGER_E,
+    MANAGER_F,
+    DemoFirm,
+)
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.stall_watch import ProgressProbe, StallWatch
 from node.workflow.action_handlers.protocol import ActionStatus
@@ -43,13 +52,27 @@ class Colleague(NamedTuple):
     roles: tuple[str, ...]
 
 
-CLERK: Final = Colleague(BROKER.client, "Hanako Tanaka", "clerk", BROKER, ("look", "act"))
-TEAM_LEAD: Final = Colleague("sato", "Ken Sato", "team lead", BROKER, ("look", "act", "approve"))
+_STAFF: Final = {
+    BROKER: ("Hanako Tanaka", "Ken Sato"),
+    MANAGER_A: ("Akira Mori", "Naomi Kato"),
+    MANAGER_B: ("Emi Suzuki", "Taro Hayashi"),
+    MANAGER_C: ("Jun Ono", "Mika Endo"),
+    MANAGER_D: ("Rin Kimura", "Sho Yamada"),
+    MANAGER_E: ("Aya Inoue", "Koji Ueda"),
+    MANAGER_F: ("Yuta Goto", "Nao Ishii"),
+}
+"""Each firm's clerk and team lead: signing rules under a mandate takes two people."""
+CLERKS: Final = {
+    firm: Colleague(firm.client, name, "clerk", firm, ("look", "act")) for firm, (name, _) in _STAFF.items()
+}
+TEAM_LEADS: Final = {
+    firm: Colleague(name.split()[1].lower(), name, "team lead", firm, ("look", "act", "approve"))
+    for firm, (_, name) in _STAFF.items()
+}
+CLERK, TEAM_LEAD = CLERKS[BROKER], TEAM_LEADS[BROKER]
 COLLEAGUES: Final = (
-    CLERK,
-    TEAM_LEAD,
+    *(one for firm in _STAFF for one in (CLERKS[firm], TEAM_LEADS[firm])),
     Colleague("ito", "Yumi Ito", "compliance officer", BROKER, ("look",)),
-    Colleague(MANAGER_A.client, "Akira Mori", "clerk", MANAGER_A, ("look", "act")),
 )
 _APPROVAL_RULE: Final = {"institution": BROKER.lei, "acts": ["correct", "cancel"]}
 

@@ -27,7 +27,7 @@ from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.funds.shared_lists import FundList, build_list_entry, sign_grant
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, build_ssi_entry
+from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, build_ssi_entry, split_details
 from node.trials.demo.instruments import list_market_ssis
 from node.trials.demo.ledger_view import count_rows
 from node.trials.demo.market import BROKER, BY_CLIENT, EXTRA_MANAGERS, FIRMS, DemoFirm
@@ -160,7 +160,8 @@ def build_ssi_entries(
     )
     if all_markets:
         details += tuple(one for usual in details for one in list_market_ssis(firm, usual))
-    return _approve(network_state, firm, 1, details)
+    for number, portion in enumerate(split_details(details), 1):
+        yield from _approve(network_state, firm, number, portion)
 
 
 def _approve(

@@ -55,6 +55,11 @@ class YakujoProgram:
             raise DemoError(f"`yakujo {' '.join(words)}` exited with code {code}: {reason}")
         return code, output.decode()
 
+    async def read_release(self) -> str:
+        """Return the release's version; other text for the first release, which lacks the option."""
+        _, output = await self.run("--version", codes=range(256))
+        return "".join(output.split()[1:2])
+
     async def run_all(self, commands: Iterable[Sequence[object]]) -> None:
         """Run several `yakujo` commands in order. Raises DemoError if one fails.
 

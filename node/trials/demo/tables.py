@@ -2,7 +2,7 @@
 
 import asyncio
 import textwrap
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 
 from rich import box
@@ -11,9 +11,6 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Column, Table
 
-from node.trials.demo.colleagues import COLLEAGUES, create_sign_in_link
-from node.trials.demo.english_names import ENGLISH_NAMES
-from node.trials.demo.providers import DemoProvider
 from node.trials.demo.report import DemoReport, PlaintextSearch
 from node.trials.demo.runner import Demo
 
@@ -65,19 +62,7 @@ _OUTCOMES = {
 
 def print_summary(report: DemoReport, console: Console) -> None:
     """Print a short summary of the demo's report, in lines of up to 80 columns."""
-    formats = ", ".join(sorted({client.format.partition(",")[0] for client in report.clients}))
-    console.print(
-        f"A broker and six asset managers sent {report.messages_sent:,} messages and files through three\n"
-        f"providers. Each firm used its own format:\n{_INDENT}{formats}\n\n"
-        f"Trades on {report.trade_date}: {report.blocks:,}"
-    )
-    for story in report.stories:
-        console.print(f"{story.blocks:>5,}  {_OUTCOMES[story.story]}")
-        if story.story == "mismatched":
-            kinds = ", ".join(
-                f"{name.replace('net, by a ', '')} {count}" for name, count in story.details.items()
-            )
-            console.print(textwrap.indent(textwrap.fill(f"({kinds})"), _INDENT))
+    _print_day(report, console)
     if report.instruments:
         console.print("\nBesides Japanese shares, the matched trades include:")
     for title in report.instruments:
@@ -101,27 +86,39 @@ def print_summary(report: DemoReport, console: Console) -> None:
     )
     if report.folder is not None:
         console.print(f"The answers to each firm are in {escape(report.folder)}.", soft_wrap=True)
-    console.print("Options: --details prints tables, --stay serves web pages, --keep saves files.\n")
+    console.print("Options: --details prints tables, --stay starts a tour, --keep saves files.\n")
     _conclude(report, console)
 
 
-def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> None:
-    """Print one-time sign-in links to the web page for the staff of the broker and of an asset manager."""
-    console.print("\nOpen the firms' web pages. Each link signs you in once:")
-    by_sp = {provider.sp: provider for provider in providers}
-    for one in COLLEAGUES:
-        address = create_sign_in_link(by_sp[one.firm.sp], one)
-        console.print(
-            f"  {one.full_name}, {one.job} at {ENGLISH_NAMES[one.firm.lei]}\n  {address}", soft_wrap=True
-        )
-    console.print("The broker's corrections and cancellations need the team lead's approval.")
-    folder = providers[0].folder.parent
-    console.print("For a new link:")
-    for sp in dict.fromkeys(one.firm.sp for one in COLLEAGUES):
-        names = ", ".join(one.name for one in COLLEAGUES if one.firm.sp == sp)
-        console.print(
-            f"  yakujo user invite NAME {escape(str(folder / sp))}  (NAME: {names})", soft_wrap=True
-        )
+def _print_day(report: DemoReport, console: Console) -> None:
+    formats = ", ".join(sorted({client.format.partition(",")[0] for client in report.clients}))
+    console.print(
+        f"A broker and six asset managers sent {report.messages_sent:,} messages and files through three\n"
+        f"providers. Each firm used its own format:\n{_INDENT}{formats}\n\n"
+        f"Trades on {report.trade_date}: {report.blocks:,}"
+    )
+    for story in report.stories:
+        console.print(f"{story.blocks:>5,}  {_OUTCOMES[story.story]}")
+        if story.story == "mismatched":
+            kinds = ", ".join(
+                f"{name.replace('net, by a ', '')} {count}" for name, count in story.details.items()
+            )
+            console.print(textwrap.indent(textwrap.fill(f"({kinds})"), _INDENT))
+
+
+def print_short_summary(report: DemoReport, console: Console) -> None:
+    """Print so little of the demo's report that it fits one screen with the tour's address."""
+    _print_day(report, console)
+    _conclude(report, console)
+
+
+def print_tour_address(address: str, console: Console) -> None:
+    """Print what the tour shows, and where it is."""
+    console.print(
+        "\nTake the tour in your browser: resolve a break, end a rounding difference,\n"
+        "answer a conflict, and see that a rival's provider cannot read a trade.\n"
+    )
+    console.print(f"    [bold]{address}[/bold]\n", soft_wrap=True)
     console.print("Ctrl-C ends the demo.")
 
 

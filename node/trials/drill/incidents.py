@@ -11,6 +11,7 @@ from typing import Final
 from node.consortium.setup.cards import CARD_FILE
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.core.base.command_protocol import SOCKET_FILE
+from node.operations.recovery.downgrade import downgrade
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS
 from node.trials.demo.providers import DemoProvider
@@ -121,7 +122,8 @@ async def roll_back_release(scene: IncidentContext) -> None:
     """Downgrade a random node's store for an earlier release; then restore and restart the node."""
     provider = scene.pick_provider()
     await scene.stage.end(provider.sp)
-    await scene.stage.run(provider.sp, "node", "downgrade", provider.folder)
+    # The command would refuse, as the drill's matching version is the newest. This release restores it.
+    await asyncio.to_thread(downgrade, provider.data)
     await scene.stage.restore(provider.sp)
 
 

@@ -11,6 +11,7 @@ from itertools import combinations
 from random import Random
 from typing import Final
 
+from node.core.store.reversal import PREVIOUS_RELEASE
 from node.trials.demo.custodians import build_custodian_settings, list_instruction_files, submit_ssis
 from node.trials.demo.ledger_view import count_rows, query_store
 from node.trials.demo.market import BROKER, MANAGER_G, PROVIDERS
@@ -56,7 +57,10 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
                 await _upgrade(stage, sp, new)
                 await stage.level()
                 await asyncio.sleep(pause)
-            phases.begin("the broker gets a custodian")
+            phases.begin("the upgrade is made final, and the broker gets a custodian")
+            for sp in PROVIDERS:
+                await stage.run(sp, "node", "finalize", stage.providers[sp].folder)
+            await stage.level()
             for provider in stage.providers.values():
                 await asyncio.to_thread(submit_ssis, provider, TRADING)
             stage.providers[BROKER.sp].write_client(
@@ -120,9 +124,13 @@ async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
     provider, began = stage.providers[sp], time.monotonic()
     folder = str(provider.folder)
     await stage.end(sp)
-    await provider.program.run("downgrade", folder)
-    downgraded = time.monotonic()
-    await program.run("restore", folder)
+    if await program.read_release() == PREVIOUS_RELEASE:
+        await provider.program.run("node", "downgrade", folder, "--to", program.command[0])
+        downgraded = time.monotonic()
+    else:
+        await provider.program.run("node", "downgrade", folder)
+        downgraded = time.monotonic()
+        await program.run("restore", folder)
     restored = time.monotonic()
     provider.program = program
     await stage.start(sp)

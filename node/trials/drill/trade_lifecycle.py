@@ -18,6 +18,7 @@ from node.trials.demo import json_messages
 from node.trials.demo.clients import DemoFolderClient
 from node.trials.demo.custodians import custodian_of
 from node.trials.demo.figures import DemoFigures, compute_allocation, with_extra_charges
+from node.trials.demo.ledger_view import count_rows
 from node.trials.demo.market import BROKER, MANAGER_A, SECURITIES, DemoFirm
 from node.trials.drill.custodian_files import CANCELLED_REFERENCE, REFERENCE, first_group
 from node.trials.drill.network import DrillNetwork
@@ -108,7 +109,11 @@ class LifecycleSimulator:
             one.has_pending_input() or len(one.list_answers()) > len(one.read)
             for one in self._custodians.values()
         )
-        return not any(busy) and self._stage.is_at_rest()
+        if any(busy) or not self._stage.is_at_rest():
+            return False
+        # An idle node may still hold a trade behind another's cancellation: it looks again once a second.
+        held = (count_rows(one, "hold WHERE awaits_release") for one in self._stage.providers.values())
+        return not any(held) and self._stage.is_at_rest()  # a release since the first look is under way
 
     def _reply_as_broker(self, raw: bytes) -> Iterator[tuple[str, bytes]]:
         answer = json.loads(raw)

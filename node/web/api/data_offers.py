@@ -194,13 +194,15 @@ def _list_ssi_offers(
         else:
             title, step, form = _describe_incomplete_ssi(builder, first, first.ssi)
         guest = first.owner if first.owner != lei else None
+        trades = frozenset(trade for trade, _, _ in found)
         yield CureOffer(
             key=build_item_key("cure", "ssi", *key),
             cause=TouchCause.MISSING_SSI if first.ssi is None else TouchCause.HELD,
             kind=CureKind.SSI,
             title=title,
             step=step,
-            count=len({trade for trade, _, _ in found}),
+            count=len(trades),
+            trades=trades,
             counterparty=guest and view.name_of(guest),
             counterparty_lei=guest,
             items=tuple(dict.fromkeys(item for _, item, _ in found if item)),

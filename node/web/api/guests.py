@@ -19,6 +19,7 @@ from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.unlinked_rejections import REJECTED_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.actions import dispatch
 from node.web.api.operation import ApiCall, operation
@@ -140,11 +141,14 @@ def list_busy_guests(view: StoreReader, sponsor: str) -> list[Guest]:
 def show_to_sponsor(guest: Guest, item: QueueItem) -> QueueItem:
     """Turn an item of a guest's queue into one of its sponsor's, which opens the view for the guest."""
     place = f"/lists/{quote(item.proposal.id, safe='')}" if item.proposal else "/send"
-    link = ACTING_PATH.format(guest=guest.id) + (f"/trades/{item.trade.id}" if item.trade else place)
+    place = f"/trades/{item.trade.id}" if item.trade else place
+    is_rejected = item.link is not None and item.link.startswith(REJECTED_PATH)
+    link = ACTING_PATH.format(guest=guest.id) + (str(item.link) if is_rejected else place)
     key = build_item_key("guest", guest.id, item.dismissible or item.key)
     party = {"counterparty": guest.name, "counterparty_lei": guest.id}
     update = {
         "guest_trade": item.trade.model_copy(update=party) if item.trade and item.proposal else None,
+        "rejected": item.rejected and item.rejected.model_copy(update=party),
         "key": key,
         "group": key,
         "title": words("guests_item", name=guest.name, title=item.title),

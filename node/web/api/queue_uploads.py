@@ -9,6 +9,7 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import decrypted_table
 from node.core.store.archived_days import skip_if_unreadable
 from node.core.store.store import fetch_all
+from node.pipeline.clients.stored_upload import unpack_upload
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
@@ -17,6 +18,9 @@ from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.audit_trail.action_messages import list_proposed
 from node.workflow.trade_actions.approval import DAYS_BACK
+from node.workflow.uploads.approval import decode_upload
+from node.workflow.uploads.correction_preview import read_request
+from node.workflow.uploads.preview import Upload
 
 REFERENCES_MAX: Final = 20  # named of one upload
 _UNSENT: Final = """
@@ -68,6 +72,9 @@ def _load_upload(view: StoreReader, institution: str, name: str) -> _Upload:
         for group in list_proposed(proposal)
         for one in group[:1]
     }
+    file = unpack_upload(decode_upload(proposal.messages))[1] if not missing else b""
+    if read_request(Upload(proposal.words, file)):  # a correction is named by its message's reference
+        missing = {proposal.words: proposal.words}
     return _Upload(proposal.model_copy(update={"messages": ""}), missing or {name: proposal.words})
 
 

@@ -6,12 +6,16 @@ from datetime import date, timedelta
 from functools import cached_property
 from typing import Final, Literal
 
+from pydantic import Field
+from pydantic.json_schema import SkipJsonSchema
+
 from canonical.message import Role
 from canonical.settlement.next_step import Standing
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen
 from node.core.base.list_files import ListRow
 from node.core.base.output_model import OutputModel
 from node.pipeline.guests.updates import GuestUpdate
+from node.pipeline.history.trade_names import name_trade
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.contradictions import differs_from_ssi
 from node.pipeline.settlement.guest_details import differs_from_guest_ssi
@@ -60,6 +64,7 @@ class AffectedTrade(OutputModel):
     reference: str
     fund: str
     settlement_date: date
+    name: SkipJsonSchema[str] = Field(default="", exclude=True)  # for the page: the trade's reference
 
 
 class SsiReview(OutputModel):
@@ -145,6 +150,7 @@ class SsiReviewer:
                     state="live" if is_sent else "held",
                     trade=record.trade,
                     reference=one.reference,
+                    name=name_trade(self._view.connection, record.trade, one.role),
                     fund=fund,
                     settlement_date=day,
                 )

@@ -16,6 +16,7 @@ In the order of a request:
 Sending trades:
     upload_view, upload_preview,                  upload, preview and approve a table
     proposed_uploads_view
+    rejected_view                                 a rejected message, and its correction on Send
     layouts_view, questions_view                  saved layouts; questions about a link's files
 
 Today:
@@ -37,6 +38,7 @@ Lists and reports:
     trades_view, trade_lists, rejected_search     search trades and rejected messages
     cash_view, fund_export, compare_view          cash, the export for reconciliation, and the comparison with
                                                   a blotter
+    counted_trades                                the search for the trades behind a cure or a figure
     reports_view, report_address, report_tables   reports, their URLs and their tables
     audit_view                                    who did and approved what
 

@@ -24,7 +24,14 @@ _LISTS: Final = (
     "/funds.csv",
     "/funds.xlsx",
 )
-_SEND: Final = ("/send", "/send/{name}", "/send/{name}/answers", "/send/{name}/now", "/template.xlsx")
+_SEND: Final = (
+    "/send",
+    "/send/{name}",
+    "/send/{name}/answers",
+    "/send/{name}/now",
+    "/template.xlsx",
+    "/rejected/{name}",
+)
 _LAYOUTS: Final = ("/layouts", "/layouts/{name}/reset")
 _BULK: Final = ("/affirm", "/bulk", "/bulk/send")
 _TODAY: Final = ("/", "/ended", "/changes", *_BULK, "/dismiss", "/assign", "/sign-out")
@@ -32,7 +39,7 @@ GUEST_PATHS: Final = frozenset((*_TODAY, *_LISTS, *_TRADE, *_SEND, *_LAYOUTS, "/
 _SPONSOR_PATHS: Final = frozenset(
     (*_BULK, *_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/answer", "/lists/{name}", "/lists/{name}/answer")
 )
-_COPIED: Final = r"(?=/(?:trades/|affirm|bulk|send|lists/|layouts|template\.xlsx))"
+_COPIED: Final = r"(?=/(?:trades/|affirm|bulk|send|rejected/|lists/|layouts|template\.xlsx))"
 _LINK: Final = re.compile(rf'(?:href|action|data-check)="{_COPIED}'.encode())  # users' text has no bare quote
 
 

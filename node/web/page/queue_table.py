@@ -18,6 +18,7 @@ from pydantic import Field
 from node.core.base.identity import is_same_person
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.models import Words
 from node.reporting.breaks.position_items import LATE_GROUP
 from node.reporting.breaks.queue_models import (
     ColumnValues,
@@ -69,11 +70,13 @@ _READERS: Final = WeakKeyDictionary[
 class TodayQuery(QueueFilter):
     """The home screen's URL parameters: the queue's filters, and its tab, which is empty for "Needs us".
 
-    sort: a column, with "-" before it for descending order.
+    cure: the key of an offer, for its items. sort: a column, with "-" before it for descending order.
     """
 
+    cure: str = ""
     day: TypedDay | None = None
     mine: bool = False
+    overdue: bool = False
     page: Annotated[int, Field(ge=1)] = 1
     sort: Annotated[str, Field(pattern="^(-?(due|reference|security|counterparty|cause|value))?$")] = ""
     tab: Literal["", "them", "custodian"] = ""
@@ -81,11 +84,11 @@ class TodayQuery(QueueFilter):
     @property
     def is_filtered(self) -> bool:
         """Whether any filter is set."""
-        return any((self.mine, self.counterparty, self.market, self.cause, self.day))
+        return any((self.mine, self.overdue, self.cure, self.counterparty, self.market, self.cause, self.day))
 
     def link(self, **changes: object) -> str:
         """Build the screen's URL, with some parameters replaced."""
-        values = {**dict(self), "mine": int(self.mine), **changes}
+        values = {**dict(self), "mine": int(self.mine), "overdue": int(self.overdue), **changes}
         query = urlencode({name: one for name, one in values.items() if one and (name, one) != ("page", 1)})
         return f"/?{query}" if query else "/"
 
@@ -108,10 +111,17 @@ class QueueRow:
         """The name of the row's checkbox."""
         return "trade" if self.item.trade and self.item.key == self.item.trade.id else "item"
 
+    @property
+    def advice(self) -> Words | None:
+        """What to do, unless the row opens its trade's page, which says that."""
+        return self.item.step if self.item.trade is None or self.item.link else None
+
     def described(self, say: Translator) -> str:
         """Say what is wrong. Some titles count the trades of their whole group, so a row has its own text."""
         if self.item.to_affirm and self.item.proposal is None:
             return say("affirm_state")
+        if self.item.brief and self.item.proposal is None and self.item.summary is None:
+            return in_language(self.item.brief, say.language)
         prefix = "queue_short" if self.item.waits_for == "us" else "queue_awaited"
         short = say.texts.get(f"{prefix}_{self.item.group.partition('-')[0]}")
         return short or in_language(self.item.summary or self.item.title, say.language)
@@ -192,7 +202,11 @@ def build_table(
         "": queue.items,
         **{name: [one for one in queue.waiting if one.waits_for == name] for name in ("them", "custodian")},
     }
+    cured = {key for offer in queue.cures if offer.key == asked.cure for key in offer.items}
     items = [one for one in tabs[asked.tab] if asked.matches(one) and (not asked.mine or is_mine(one))]
+    items = [
+        one for one in items if (one.overdue or not asked.overdue) and (one.key in cured or not asked.cure)
+    ]
     page = min(asked.page, max(1, -(-len(items) // PAGE_ITEMS)))
     shown = select_page(
         queue,
@@ -230,13 +244,14 @@ def sort_by_column(items: Sequence[QueueItem], order: str, say: Translator) -> l
 
 
 def _sort_key(item: QueueItem, column: str, say: Translator) -> tuple[Any, ...]:
+    trade = item.trade or item.rejected
     match column:
         case "reference":  # A9 before A10
             return (re.sub(r"\d+", lambda number: number[0].zfill(20), item.reference.casefold()),)
         case "security":
-            return (in_language(item.trade.security, say.language).casefold(),) if item.trade else ()
+            return (in_language(trade.security, say.language).casefold(),) if trade else ()
         case "counterparty":
-            return (item.trade.counterparty.casefold(),) if item.trade else ()
+            return (trade.counterparty.casefold(),) if trade else ()
         case "cause":
             return say(f"cause_{item.cause}"), item.figure.field if item.figure else "", item.group
         case "value":
@@ -298,10 +313,11 @@ def _list_choices(
 ) -> dict[str, list[tuple[str, str, int]]]:
     """List each filter's options, the most frequent first. A chosen one stays, even without items."""
     trades = [one.trade for one in items if one.trade is not None]
-    names = {one.counterparty_lei: one.counterparty for one in trades}
+    named = [trade for one in items if (trade := one.trade or one.rejected) and trade.counterparty_lei]
+    names = {one.counterparty_lei: one.counterparty for one in named}
     names |= {cause.value: say(f"cause_{cause}") for cause in QueueCause}
     counts = {
-        "counterparty": Counter(one.counterparty_lei for one in trades),
+        "counterparty": Counter(one.counterparty_lei for one in named),
         "market": Counter(one.market for one in trades if one.market),
         "cause": Counter(
             cause.value

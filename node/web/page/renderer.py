@@ -1,15 +1,17 @@
 """Render the page's HTML: templates, translated text, and formatting of numbers and dates."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import date, datetime
 from decimal import Decimal
 from functools import cache
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 from jinja2 import DictLoader, Environment, StrictUndefined
+from markupsafe import Markup, escape
 
 from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
@@ -42,6 +44,10 @@ class Translator:
     def __call__(self, name: str, /, **values: object) -> str:
         """Return the named text with its placeholders filled by formatted values."""
         return self.texts[name].format(**{key: self.figure(value) for key, value in values.items()})
+
+    def html(self, name: str, /, **values: object) -> Markup:
+        """Return the named text as markup, for values that are links. All other values are escaped."""
+        return escape(self.texts[name]).format(**{key: self.figure(value) for key, value in values.items()})
 
     def figure(self, value: object) -> object:
         """Format a number with thousands separators, or a date; return anything else unchanged."""
@@ -124,7 +130,9 @@ def _environment() -> Environment:
     )
     found.filters["grouped"] = group_digits
     found.filters["in_language"] = in_language
+    found.filters["link_trades"] = link_trades
     found.globals["clock"] = format_time
+    found.globals["link"] = build_link
     return found
 
 
@@ -152,6 +160,24 @@ def format_time(at: datetime) -> str:
 def in_language(words: Words, language: str) -> str:
     """Pick the English or the Japanese version of a text, with dates in the page's format."""
     return get_translator(language).with_days(words.ja if language == "ja" else words.en)
+
+
+def build_link(label: int | str, address: str) -> Markup:
+    """Return a link whose label is a count or a text."""
+    return Markup('<a href="{}">{}</a>').format(address, f"{label:,}" if isinstance(label, int) else label)
+
+
+def link_trades(text: str, cited: Iterable[tuple[str, str]]) -> Markup:
+    """Escape a text, and link the references in it. cited: each reference with the id of its trade."""
+    trades = {reference: trade for reference, trade in cited if reference}
+    if not trades:
+        return escape(text)
+    names = "|".join(map(re.escape, sorted(trades, key=len, reverse=True)))
+    parts = re.split(rf"(?<![\w-])({names})(?![\w-])", text, flags=re.ASCII)
+    return Markup().join(
+        build_link(part, f"/trades/{quote(trades[part], safe='')}") if at % 2 else part
+        for at, part in enumerate(parts)
+    )
 
 
 def render_page(

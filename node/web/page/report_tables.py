@@ -23,6 +23,7 @@ from node.reporting.trade_index.cash import DateRange
 from node.web.page.renderer import Translator, in_language
 
 DAILY_DAYS_MAX, WEEKLY_DAYS_MAX = 35, 190  # the longest periods with a column for each day, or each week
+STRAIGHT, STOPPED = "straight", "stopped"  # the trades without a touch, and the messages without a trade
 TOUCH_FIGURES = {f"touch.{cause}": cause for cause in TouchCause}
 _REJECTIONS = {"response": "reports_rejected_trade", "affirmation": "reports_rejected_figures"}
 _FIELD = re.compile(r"[a-z_]{1,40}")

@@ -7,7 +7,9 @@ from datetime import date, datetime
 from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
-from typing import Any
+from typing import Any, Final
+from urllib.parse import urlencode
+from weakref import WeakKeyDictionary
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
@@ -25,7 +27,12 @@ from node.reporting.stats.period_trades import (
     PeriodTrade,
     Progress,
 )
-from node.reporting.stats.touch_figures import TouchCounter, build_touch_report
+from node.reporting.stats.touch_figures import (
+    TouchCounter,
+    build_touch_report,
+    list_stopped_messages,
+    select_frequent_subjects,
+)
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.period_rows import count_period
 from node.reporting.trade_index.search_query import SearchQuery
@@ -40,7 +47,7 @@ from node.web.page.report_address import (
     ReportAddressError,
     parse_report_address,
 )
-from node.web.page.report_tables import TOUCH_FIGURES, ReportWording, build_report_tables
+from node.web.page.report_tables import STOPPED, STRAIGHT, TOUCH_FIGURES, ReportWording, build_report_tables
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import search_trade_lines
 from node.web.page.views import PageView, Viewer, ViewResult
@@ -50,7 +57,10 @@ COUNT_SECONDS = 4.0  # per request, for counting trades that are not cached
 TOUCH_SECONDS = 2.0  # and for reading their touches
 PAGE_TRADES = 50
 CUTOFFS = (*(f"{hour}:00" for hour in range(15, 22)), END_OF_DAY)
+MESSAGES_MAX = 1_000  # listed behind one figure
 _DIGITS_MAX = 18
+_PARTS: Final = ("", "messages", "subjects")
+_COUNTERS: Final = WeakKeyDictionary[PageData, tuple[PeriodCounter, TouchCounter]]()
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,30 +90,37 @@ class _Counted:
         return [one for one in found if other in ("", one.counterparty)]
 
 
-_Presenter = Callable[[_Counted], tuple[str, dict[str, Any]]]
+_Presenter = Callable[[TouchCounter, _Counted], tuple[str, dict[str, Any]]]
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the report, and the list of a figure's trades."""
-    counter, touches = PeriodCounter(), TouchCounter(TOUCH_SECONDS)
-    report, trades = partial(_report, touches), partial(_figure_trades, touches)
+
+    async def serve(present: _Presenter, call: HttpRequest, reader: Viewer) -> ViewResult:
+        return await _serve(sources, present, call.query, reader)
+
     return (
-        PageView(PATH, Permission.INSTITUTION, partial(_serve, sources, counter, report), tab="reports"),
-        PageView(TRADES_PATH, Permission.INSTITUTION, partial(_serve, sources, counter, trades)),
+        PageView(PATH, Permission.INSTITUTION, partial(serve, _report), tab="reports"),
+        PageView(TRADES_PATH, Permission.INSTITUTION, partial(serve, _figure_trades)),
     )
+
+
+async def show_figure(sources: PageData, reader: Viewer, query: Mapping[str, str]) -> ViewResult:
+    """List a figure's trades. The values have their `ids` and a `title`, unless they cannot be counted."""
+    return await _serve(sources, _figure_trades, query, reader)
 
 
 async def _serve(
-    sources: PageData, counter: PeriodCounter, present: _Presenter, call: HttpRequest, reader: Viewer
+    sources: PageData, present: _Presenter, query: Mapping[str, str], reader: Viewer
 ) -> ViewResult:
-    return await sources.ask(
-        partial(_build, counter, present, query=call.query, reader=reader, now=sources.now()), reader.language
-    )
+    counter, touches = _COUNTERS.setdefault(sources, (PeriodCounter(), TouchCounter(TOUCH_SECONDS)))
+    build = partial(_build, counter, partial(present, touches), query=query, reader=reader, now=sources.now())
+    return await sources.ask(build, reader.language)
 
 
 def _build(
     counter: PeriodCounter,
-    present: _Presenter,
+    present: Callable[[_Counted], tuple[str, dict[str, Any]]],
     store: StoreReader,
     index: TradeIndex,
     *,
@@ -203,25 +220,60 @@ def _figure_trades(counter: TouchCounter, counted: _Counted) -> tuple[str, dict[
     figure, currency = counted.query.get("figure", TRADES), counted.query.get("currency", "")
     before = counted.query.get("before", "")
     is_number = before.isascii() and before.isdecimal() and len(before) <= _DIGITS_MAX
-    is_known = ReportWording(get_translator("en")).figure(figure)
-    if not is_known or (before and not is_number):
+    wording = ReportWording(get_translator(counted.reader.language))
+    narrowing = {name: counted.query.get(name, "") for name in ("currency", "part", "unnamed")}
+    if not wording.figure(figure) or (before and not is_number) or narrowing["part"] not in _PARTS:
         raise ReportAddressError("reports_wrong_address")
-    if figure in TOUCH_FIGURES:
-        touched = {one.trade for one in counted.list_touches(counter) if one.cause is TOUCH_FIGURES[figure]}
-        chosen = select_trades((one for one in counted.trades if one.row.id in touched), TRADES, currency)
-    else:
-        chosen = select_trades(counted.trades, figure, currency)
+    trades, messages = _select(counter, counted, figure)
+    chosen = select_trades(trades, TRADES, currency)
     amounts: dict[str, Decimal] = {}
     for trade in chosen:
         add_amount(amounts, trade)
     rest = [trade.row for trade in chosen if not before or trade.row.number < int(before)]
     asked = SearchQuery(only=frozenset(row.id for row in rest[:PAGE_TRADES]), limit=PAGE_TRADES)
-    link = partial(counted.address.trades, figure, currency=currency)
+    link = partial(counted.address.trades, figure, **narrowing)
+    scope = (
+        wording.figure(figure),
+        counted.store.name_of(counted.address.counterparty),
+        wording.days(counted.address.days),
+    )
     return "report_trades.html", {
         "figure": figure,
+        "title": " · ".join(filter(None, scope)),
+        "ids": frozenset(trade.row.id for trade in chosen),
+        "search": "/trades?" + urlencode({"counted": f"report:{link().partition('?')[2]}"}),
         "count": len(chosen),
+        "stopped": len(messages),
+        "names": {one.counterparty: counted.store.name_of(one.counterparty) for one in messages},
+        "messages": [] if before else sorted(messages, key=lambda one: one.day, reverse=True)[:MESSAGES_MAX],
         "amounts": amounts,
         "lines": search_trade_lines(counted.reader.rights, asked, counted.store, counted.index).lines,
         "newest": link() if before else "",
         "older": link(before=rest[PAGE_TRADES - 1].number) if len(rest) > PAGE_TRADES else "",
     }
+
+
+def _select(counter: TouchCounter, counted: _Counted, figure: str) -> tuple[list[PeriodTrade], list[Touch]]:
+    """Return the trades that a figure counts, and its stopped messages."""
+    if figure == STOPPED:
+        return [], list_stopped_messages(counted.list_touches(counter))
+    if figure == STRAIGHT:
+        touched = {one.trade for one in counted.list_touches(counter)}
+        return [one for one in counted.trades if one.row.id not in touched], []
+    if figure not in TOUCH_FIGURES:
+        return select_trades(counted.trades, figure), []
+    touches = [one for one in counted.list_touches(counter) if one.cause is TOUCH_FIGURES[figure]]
+    touches = _narrow_touches(touches, counted.query)
+    touched = {one.trade for one in touches}
+    return [one for one in counted.trades if one.row.id in touched], [one for one in touches if not one.trade]
+
+
+def _narrow_touches(touches: list[Touch], query: Mapping[str, str]) -> list[Touch]:
+    """Narrow a cause's touches to a count of its row. unnamed: the row without a known counterparty."""
+    touches = [one for one in touches if not (query.get("unnamed") and one.counterparty)]
+    match query.get("part"):
+        case "messages":
+            return [one for one in touches if not one.trade]
+        case "subjects":
+            return [one for some in select_frequent_subjects(touches).values() for one in some]
+    return touches

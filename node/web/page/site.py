@@ -38,6 +38,7 @@ from node.web.page import (
     proposed_uploads_view,
     questions_view,
     recurring_view,
+    rejected_view,
     reports_view,
     rule_changes_view,
     ssi_view,
@@ -105,6 +106,7 @@ class PageSite:
             *rule_changes_view.views(sources, asking),
             *tariffs_view.views(sources),
             *upload_view.views(sources),
+            *rejected_view.views(sources),
             *compare_view.views(sources),
             *layouts_view.views(sources),
             *questions_view.views(sources),
@@ -142,8 +144,8 @@ class PageSite:
             *notes_view.routes(self._guard, self._asking, self.render_in_frame),
             Route("GET", "/accept", self._show_similar),
             self._guard.act("/accept", Permission.ACT, self._show_similar, bulk_view.FORM_BYTES_MAX),
-            Route("GET", "/static/{name}", _static, is_open=True),
-            Route("GET", "/language/{language}", _choose, is_open=True),
+            Route("GET", "/static/{name}", serve_static, is_open=True),
+            Route("GET", "/language/{language}", choose_language, is_open=True),
         )
         routes = tuple(replace(one, file_bytes_max=_FILE_LIMITS.get(one.path, 0)) for one in routes)
         return tuple(add_guest_access(routes, self._guard.sign_ins.roster))
@@ -281,7 +283,7 @@ def _with_etag(reply: HttpResponse, known: str) -> HttpResponse:
     return replace(reply, headers=headers)
 
 
-async def _choose(call: HttpRequest) -> HttpResponse:
+async def choose_language(call: HttpRequest) -> HttpResponse:
     """Store the chosen language in a cookie, and redirect back."""
     language, to = call.names["language"], call.query.get("to", "/")
     if language not in LANGUAGES:
@@ -295,7 +297,8 @@ def _files() -> Mapping[str, bytes]:
     return {file.name: file.read_bytes() for file in _STATIC.iterdir()}
 
 
-async def _static(call: HttpRequest) -> HttpResponse:
+async def serve_static(call: HttpRequest) -> HttpResponse:
+    """Send a style sheet, script or picture of the page."""
     name = call.names["name"]
     found = _files().get(name)
     if found is None:

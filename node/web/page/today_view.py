@@ -18,7 +18,7 @@ from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.counterparty_timing import TimingTracker, describe_timing
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.models import Acts, OpenCause, Words
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.reporting.breaks.queue_models import QueueItem, WorkQueue
 from node.reporting.breaks.reasons import Kind
 from node.reporting.breaks.uninstructed_money import describe_uninstructed
 from node.reporting.inspection.rule_proposals import list_rule_proposals
@@ -74,6 +74,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
     table = build_table(queue, asked, reader, get_translator(reader.language), zone)
     read = partial(_read_notices, institution, at.date())
     notices = await sources.query_cached(("today", institution), read, reader.language, with_news=True)
+    unanswered = [one for one in queue.items if awaits_answer(one)]  # the trades that /affirm lists
     values = notices._asdict() | {
         "asked": asked,
         "table": table,
@@ -82,7 +83,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "uninstructed": queue.uninstructed and describe_uninstructed(queue.uninstructed),
         "backlog": queue.backlog,
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
-        "to_affirm": sum(awaits_answer(one) for one in queue.items if one.to_affirm or reader.guest),
+        "to_affirm": len(unanswered) if reader.guest or any(one.to_affirm for one in unanswered) else 0,
         "awaited_guests": _count_awaited_guests(queue),
         "guest_approvals": Counter(
             (one.guest_trade.counterparty_lei, one.guest_trade.counterparty)
@@ -98,7 +99,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
 
 def _count_awaited_guests(queue: WorkQueue) -> Counter[tuple[str, str]]:
     """Count the trades that wait for each guest's answer, by its id and name."""
-    overdue = (one for one in queue.items if one.cause is QueueCause.OVERDUE)
+    overdue = (one for one in queue.items if one.awaits_guest)
     trades = (one.trade for one in (*filter(awaits_answer, queue.waiting), *overdue) if one.trade)
     return Counter(
         (one.counterparty_lei, one.counterparty) for one in trades if is_guest_id(one.counterparty_lei)

@@ -92,7 +92,7 @@ class TradeScreen:
     is_meant: bool
     corrects: tuple[str, ...]
     story: tuple[TimelineEvent, ...] | None
-    also: tuple[str, ...]
+    also: tuple[ListedTrade, ...]
     acts: ActionPanel
     notes: NotesPanel | None
     settling: tuple[FundSettlementStatus, ...]
@@ -232,7 +232,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         is_meant=shown.partner is not None,
         corrects=_earlier(store, trade.trade) if is_whole and own else (),
         story=_story(store, rights, trade.trade, own) if is_whole else (),
-        also=shown.also,
+        also=tuple(one.trade for name in shown.also if (one := load_trade_details(store, rights, name))),
         acts=build_action_panel(store, rights, trade.trade),
         notes=build_notes_panel(store, rights, trade.trade),
         settling=settling,

@@ -14,8 +14,9 @@ from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_view.trade_summary import OPEN
 from node.reporting.breaks.backlog import is_processing
-from node.reporting.breaks.settlement_search import narrow_by_settlement
-from node.reporting.breaks.verdicts import find_action_required, name_trades
+from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.settlement_search import narrow_search, select_tasks
+from node.reporting.breaks.verdicts import name_trades
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
@@ -28,6 +29,7 @@ from node.reporting.trade_index.search_query import (
 )
 from node.reporting.trade_index.search_totals import TOTALLED_MAX, SearchTotals
 from node.web.page import workbook
+from node.web.page.counted_trades import COUNTED, CountedTrades, find_counted
 from node.web.page.day_fields import parse_day
 from node.web.page.export import PREPARE_SECONDS, Rows, csv_response, table_response, text
 from node.web.page.fund_export import build_fund_rows, list_columns
@@ -52,7 +54,7 @@ STATES: Mapping[str, frozenset[TradeStatus]] = {
     "cancelled": frozenset({TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED}),
 }
 _CONDITIONS = ("reference", "security", "fund", "counterparty", *_DAYS, "settles", *_AMOUNTS, "state")
-FIELDS = ("words", *_CONDITIONS, "before")
+FIELDS = ("words", *_CONDITIONS, COUNTED, "before")
 
 
 class InvalidFilterError(Exception):
@@ -74,6 +76,7 @@ class TradeSearchPage:
     unknown: tuple[str, ...] = ()
     totals: SearchTotals | None = None
     other_items: int = 0  # for "needs you": the items of the work queue that are no trade
+    counted: CountedTrades | None = None
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -106,7 +109,7 @@ async def _show(
         "asked": asked,
         "is_processing": await sources.ask(lambda store, _: is_processing(store, reader.rights)),
         "states": tuple(STATES),
-        "has_conditions": bool(asked.keys() - {"words", "before"}),
+        "has_conditions": bool(asked.keys() - {"words", COUNTED, "before"}),
         "is_whole": reader.rights.copy_scope is None,
         "file": _address(FILE, search),
         "fund_files": [_address(path, search) for path in FUND_FILES],
@@ -130,36 +133,38 @@ def _address(path: str, asked: Mapping[str, str]) -> str:
 async def _search(
     sources: PageData, reader: Viewer, asked: Mapping[str, str], language: str | None = None
 ) -> TradeSearchPage:
-    """Run a search. One for "needs you" finds the trades of the firm's work queue."""
-    at, needing, others = sources.now(), frozenset[str](), 0
+    """Run a search. The words and links of Today's counts find their trades in the firm's work queue."""
+    at, queue, others = sources.now(), None, 0
+    counted = await find_counted(sources, reader, asked[COUNTED]) if COUNTED in asked else None
+    if counted is not None and counted.fault:
+        return TradeSearchPage(TradeLines((), None), SearchQuery(), wrong=counted.fault)
     with suppress(SearchLimitError):  # the search itself reports it
-        if (
-            reader.rights.copy_scope is None
-            and parse_search_line(asked.get("words", ""), at.date()).needs_reader
-        ):
+        typed = parse_search_line(asked.get("words", ""), at.date())
+        if reader.rights.copy_scope is None and typed.needs_queue:
             queue = await load_queue(sources, reader, is_fresh=True)
-            needing = find_action_required(queue)
-            others = sum(not name_trades(item) for item in queue.items)
-    page = await sources.ask(partial(_page, reader.rights, asked, at, needing), language)
-    return replace(page, other_items=others)
+            others = sum(not name_trades(item) for item in select_tasks(queue, typed))
+    page = await sources.ask(partial(_page, reader.rights, asked, at, queue=queue, counted=counted), language)
+    return replace(page, other_items=others, counted=counted)
 
 
 def _page(
     rights: AccessRights,
     asked: Mapping[str, str],
     at: datetime,
-    needing: frozenset[str],
     store: StoreReader,
     index: TradeIndex,
+    *,
+    queue: WorkQueue | None,
+    counted: CountedTrades | None,
 ) -> TradeSearchPage:
     meant = SearchQuery()
     try:
         meant = build_search(asked, at.astimezone(store.zone).date())
         filled = index.catch_up(store, SECONDS_MAX)
-        if meant.needs_reader:
-            meant = replace(meant, only=needing)
-        if meant.settlement and rights.copy_scope is None:
-            meant = narrow_by_settlement(store, index, rights.institution, meant)
+        if counted is not None:
+            meant = meant.narrow(counted.ids)
+        if rights.copy_scope is None:
+            meant = narrow_search(store, index, rights.institution, meant, queue)
         found, unknown = search_trade_lines(rights, meant, store, index), tuple[str, ...]()
         if not found.lines and rights.copy_scope is None:
             typed_as = {word.lower(): word for word in _plain(asked.get("words", "")).split()}

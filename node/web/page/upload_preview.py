@@ -15,20 +15,26 @@ from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.problems import Problem
 from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.clients.staff import staff_name
+from node.pipeline.history.trade_outline import TradeOutline
+from node.pipeline.inbound.restated_deals import read_deal
 from node.pipeline.tables.column_guess import format_examples
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.meanings import IGNORED, QUANTITY_OF, label_of
 from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.summary import FundSummary, Total, UploadedTrade, sum_by_side
 from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.models import Words
 from node.reporting.breaks.problem_texts import describe_problem
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
+from node.web.page.rejected_view import explain, label_cell
 from node.web.page.renderer import Translator, in_language
 from node.web.page.views import ViewResult
 from node.workflow.uploads.changes import Outcome, PreviewedTrade
+from node.workflow.uploads.correction_preview import CorrectionPreview
 from node.workflow.uploads.plausibility import (
     RECENT_DAYS,
     RECENT_TRADES_MAX,
@@ -62,11 +68,15 @@ class PreviewEntry(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class PreviewPage:
-    """An upload as the page shows it. trades: those that need the reader stand first."""
+    """An upload as the page shows it. trades: those that need the reader stand first.
+
+    corrected: the trades of a correction, each with the names of its counterparty and security.
+    """
 
     preview: Preview
     trades: tuple[PreviewEntry, ...]
     institutions: Mapping[str, str]
+    corrected: tuple[tuple[TradeOutline, str, Words], ...] = ()
 
     def show(self, *, shows_all: bool = False, **values: object) -> ViewResult:
         """Return the questions while any are open or `shows_all` is set, and else the preview."""
@@ -82,6 +92,9 @@ class PreviewPage:
             "samples": format_examples,
         }
         template = "upload_questions.html" if asks and not values.get("proposal") else "upload_preview.html"
+        if isinstance(preview, CorrectionPreview):
+            template = "correction_preview.html"
+            values |= {"label": label_cell, "explain": explain, "trades": self.corrected}
         return ViewResult(template, {**defaults, **helpers, **values, "page": self, "preview": preview})
 
     @property
@@ -142,6 +155,11 @@ def build_page(
     store: StoreReader, index: TradeIndex, institution: str, preview: Preview, at: datetime
 ) -> PreviewPage:
     """Add the warnings to a preview, and order its trades."""
+    if isinstance(preview, CorrectionPreview):
+        name_security = QueueItemBuilder(store, institution, at).name_security
+        deals = filter(None, (read_deal(institution, one) for one in preview.corrected.messages))
+        named = ((one, store.name_of(one.counterparty), name_security(one.isin)) for one in deals)
+        return PreviewPage(preview, (), {}, tuple(named))
     network, today = store.network_state.now, at.astimezone(store.zone).date()
     recent = SearchQuery(traded=DateRange(today - timedelta(days=RECENT_DAYS), today + timedelta(days=1)))
     if preview.trades:

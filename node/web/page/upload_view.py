@@ -15,6 +15,7 @@ from node.pipeline.tables.questions import Scope
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.guests import ACTING_PATH, load_guests
+from node.web.page import rejected_view
 from node.web.page.access import Form, PageAccess
 from node.web.page.day_fields import to_iso_day
 from node.web.page.multipart import MULTIPART, find_uploaded_file
@@ -26,9 +27,10 @@ from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.workflow.action_handlers.protocol import ActionStatus
 from node.workflow.uploads.changes import Outcome
+from node.workflow.uploads.correction_preview import CorrectionPreview, preview_any_upload, read_request
 from node.workflow.uploads.pasted_rows import parse_pasted_rows
 from node.workflow.uploads.prefilled_rows import answer_own_columns, build_prefilled_rows
-from node.workflow.uploads.preview import Preview, Upload, preview_upload
+from node.workflow.uploads.preview import Preview, Upload
 from node.workflow.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
 from node.workflow.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
 from node.workflow.uploads.template import COLUMNS, write_template
@@ -64,6 +66,8 @@ async def _show_form(sources: PageData, call: HttpRequest, reader: Viewer) -> Vi
     guests = {one.guest.id: one.guest.name for one in listed.guests if one.admitted}
     if call.query.get("guest") in guests:
         return see_other(ACTING_PATH.format(guest=call.query["guest"]) + PATH)
+    if "rejected" in call.query:
+        return await rejected_view.show_form(sources, call, reader)
     rows, say = list[dict[str, str]](), get_translator(reader.language)
     if trade := call.query.get("trade", ""):
         rows = await sources.ask(
@@ -92,9 +96,11 @@ async def _download_template(sources: PageData, _: HttpRequest, reader: Viewer) 
 
 
 async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+    if "rejected" in form:
+        return await rejected_view.save_form(sources, reader, form)
     found = find_uploaded_file(call)
     upload = Upload(found.file or "", found.content) if found else parse_pasted_rows(form.get("lines", ""))
-    if upload is None:
+    if upload is None or read_request(upload):  # only the form makes a correction
         return see_other(f"{PATH}?empty=1")
     folder, institution = sources.settings.data_folder, reader.rights.institution
     name, say = save_upload(folder, institution, upload), get_translator(reader.language)
@@ -115,7 +121,7 @@ def _preview(store: StoreReader, institution: str, name: str, more: Form | None 
     if upload is None:
         return None
     answers = {**load_answers(folder, institution, name), **(more or {})}
-    return preview_upload(store, institution, upload, answers, LayoutFolder(folder, institution))
+    return preview_any_upload(store, institution, upload, answers, LayoutFolder(folder, institution))
 
 
 async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
@@ -171,7 +177,8 @@ async def _send(
     name, institution, seen = call.names["name"], reader.rights.institution, form.get("seen", "")
     preview = await sources.ask(lambda store, _: _preview(store, institution, name))
     result: str = ActionStatus.CHANGED
-    if preview is not None:
+    may_repeat = isinstance(preview, CorrectionPreview) and bool(preview.corrected.repeats)
+    if preview is not None and (not may_repeat or form.get("further")):
         request = {"list": name, "told": preview.form.answers, "seen": seen, **read_previewed(form)}
         result, more = await asking.ask(reader.person.name, "list", request)
         await asyncio.to_thread(discard_sent, sources.settings.data_folder, institution, name, seen)

@@ -9,11 +9,13 @@ import asyncio
 import sqlite3
 from collections.abc import Callable, Sequence
 from functools import partial
+from hashlib import sha256
 from itertools import chain
 from typing import Final, NamedTuple
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.link import Arrival
 from canonical.encoding import canonical_bytes
 from node.consortium.setup.page_settings import Act
@@ -49,6 +51,8 @@ class PreparedAction(NamedTuple):
 
     record: the audit record of who sent it. propose: builds the proposal if it is held. effects: those of
     a decision, which has no message. needs_approval: it needs a second person without any rule.
+    files: a link's corrected messages. The intake would take their header for an imitation, so they are
+    stored with the record.
     """
 
     arrivals: tuple[Arrival, ...]
@@ -57,11 +61,13 @@ class PreparedAction(NamedTuple):
     effects: tuple[ActionEffect, ...] = ()
     needs_approval: bool = False
     partner: str = ""  # the trade that it pairs with
+    files: tuple[Arrival, ...] = ()
 
     @property
     def change(self) -> PlannedChange:
         """The action as the input of a dry run."""
-        return PlannedChange(tuple(one.raw for one in self.arrivals), self.record, partner=self.partner)
+        messages = tuple(one.raw for one in self.arrivals)
+        return PlannedChange(messages, self.record, partner=self.partner, files=self.files)
 
 
 async def submit(tools: HandlerContext, person: User, dispatches: Sequence[PreparedAction]) -> ActionResponse:
@@ -91,10 +97,11 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
         return ActionResponse(ActionStatus.FORBIDDEN, {"too_large": True})
     free = [one for one, proposal in zip(dispatches, decided, strict=True) if proposal is None]
     records = [one.record for one in free]
-    queue = partial(_queue, tools=tools, proposals=proposals, records=records)
+    files = [file for one in free for file in one.files]
+    queue = partial(_queue, tools=tools, proposals=proposals, records=records, files=files)
     await tools.store.write(queue)  # record the user first
     tools.queued.set()
-    await asyncio.gather(*(tools.receive(arrival) for one in free for arrival in one.arrivals))
+    await asyncio.gather(*(tools.receive(arrival) for one in free for arrival in (*one.arrivals, *one.files)))
     for action in proposals:
         log.info("page_proposed", person=person.name, act=action.act, trade=action.trade)
     for action in records:
@@ -130,12 +137,21 @@ def _queue(
     tools: HandlerContext,
     proposals: Sequence[UserAction],
     records: Sequence[UserAction],
+    files: Sequence[Arrival],
 ) -> None:
     for action in proposals:
         queue_proposal(connection, action)
     for action in records:
         take_over_now(connection, tools, action)
         queue_user_action(connection, action)
+    store_files(connection, files)
+
+
+def store_files(connection: sqlite3.Connection, files: Sequence[Arrival]) -> None:
+    """Store a link's files that go on, each origin once. Receiving them afterwards wakes the intake."""
+    for one in files:
+        now, digest = epoch_microseconds(), sha256(one.raw).hexdigest()
+        raw_table.insert(connection, one.client, one.origin, now, digest, one.raw, state="stored")
 
 
 async def wait_for_intake(tools: HandlerContext, institution: str) -> bool:

@@ -12,7 +12,6 @@ import sqlite3
 from collections.abc import Mapping
 from datetime import timedelta
 from functools import partial
-from hashlib import sha256
 from typing import Any, Final, NamedTuple
 
 import structlog
@@ -23,7 +22,7 @@ from node.consortium.network_state.ledger_time import to_local_time
 from node.core.store import raw_table
 from node.core.store.internal_errors import RESTART_SECONDS, report_error
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerProposal
+from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerProposal, extract_values, load_answers
 from node.pipeline.clients.unapplied_messages import filter_behind, list_senders
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.inbound.failed_messages import RejectedSource, queue_rereading
@@ -40,7 +39,7 @@ from node.pipeline.trade_notes.user_action import (
 from node.pipeline.trade_view.sides import read_side
 from node.reporting.inspection.rule_proposals import RULE_SIGNATURE
 from node.reporting.inspection.store_reader import StoreReader
-from node.workflow.action_handlers.approval_gate import has_unread_messages
+from node.workflow.action_handlers.approval_gate import has_unread_messages, store_files
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.earlier_messages import list_awaited, require_read
 from node.workflow.action_handlers.lapses import is_lapse_recorded, is_on_ledger, note_lapse
@@ -59,6 +58,7 @@ from node.workflow.trade_actions.available_actions import list_taken_actions
 from node.workflow.trade_actions.party_state import load_party_state
 from node.workflow.uploads.approval import WHOLE_UPLOAD, ProposedUpload, find_proposed_upload
 from node.workflow.uploads.arrivals import build_approved_arrival, is_approved_upload_stored
+from node.workflow.uploads.correction_preview import CorrectionPreview
 from node.workflow.uploads.link_questions import (
     find_answer_proposal,
     find_proposal_client,
@@ -133,7 +133,7 @@ def plan_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) 
             return None
         if proposal_trade(name) == WHOLE_UPLOAD:
             upload = find_proposed_upload(view, institution, name)
-            return PlannedChange((upload.preview.raw,)) if upload and upload.is_current else None
+            return _plan_upload(upload) if upload and upload.is_current else None
         if proposal_trade(name) == TABLE_ANSWERS:
             proposal = find_answer_proposal(view, institution, name)
             is_readable = proposal is not None and person.rights.client in ("", proposal.action.offer)
@@ -145,12 +145,23 @@ def plan_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) 
     ).change
 
 
+def _plan_upload(upload: ProposedUpload) -> PlannedChange:
+    """Return what a proposed upload sends: its users' messages, or a link's corrected one."""
+    if isinstance(upload.preview, CorrectionPreview) and (arrival := upload.preview.corrected.arrival):
+        return PlannedChange(files=(arrival,))
+    return PlannedChange((upload.preview.raw,))
+
+
 def _plan_files(view: StoreReader, proposal: AnswerProposal) -> PlannedChange:
     """Return what goes on with a proposal about a link: stopped files, or rejected messages."""
     chosen = select_rereadable(view, proposal.action.institution, proposal.change.rereads)
     client = find_proposal_client(view, proposal)
     files = list_continued_files(view, client, proposal) if client is not None else ()
-    return PlannedChange(files=files, rereads=tuple(one.place for one in chosen), is_proposed=True)
+    answers = extract_values(load_answers(view.connection, client)) if client is not None else {}
+    rereads = tuple(one.place for one in chosen)
+    return PlannedChange(
+        files=files, rereads=rereads, answers=repr(sorted(answers.items())), is_proposed=True
+    )
 
 
 def _build_answer(
@@ -279,9 +290,7 @@ async def _reserve_turn(tools: HandlerContext, release: _Release) -> bool:
             return False
         for rejected in release.rereads:
             queue_rereading(connection, rejected)
-        for one in () if release.rereads else release.arrivals:
-            now, digest = epoch_microseconds(), sha256(one.raw).hexdigest()
-            raw_table.insert(connection, one.client, one.origin, now, digest, one.raw, state="stored")
+        store_files(connection, () if release.rereads else release.arrivals)
         return True
 
     return await tools.store.write(store)
@@ -348,6 +357,8 @@ def _release_list(view: StoreReader, approval: UserAction) -> _Release | None:
     found = find_proposed_upload(view, institution, name)
     if found is None or not found.is_current:
         return _Release((), is_sent=found is not None and found.preview.is_sent)
+    if files := _plan_upload(found).files:
+        return _Release(files, is_sent=True, last_raw=raw_table.last_raw(view.connection))
     arrival = build_approved_arrival(
         name, institution, approval.person, found.preview.layout_id, found.preview.raw
     )

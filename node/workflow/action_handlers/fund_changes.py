@@ -18,7 +18,7 @@ from node.consortium.setup.settings import ClientSettings
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.checks import check_change, read_current
-from node.pipeline.funds.custodians import select_holders
+from node.pipeline.funds.custodians import has_distinct_bics, select_holders
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange
 from node.pipeline.preview.previewer import PlannedChange
@@ -146,8 +146,12 @@ def _check_request(firm: str, request: FundRequest, change: FundChange) -> Itera
 
 
 def _check_custodian(custodians: list[ClientSettings], request: FundRequest, fund: Fund) -> CodedText | None:
-    """Require exactly one custodian: without one an instruction waits, and with two it would settle twice."""
+    """Require one custodian, or several among which an SSI can choose. Otherwise instructions wait."""
     is_decided_now = request.custodian or (custodians and (request.is_new or request.custodian == ""))
-    if is_decided_now and len(select_holders(custodians, fund.account.code, fund)) != 1:
+    names = select_holders(custodians, fund.account.code, fund)
+    is_routed = len(names) == 1 or (
+        names and has_distinct_bics([one for one in custodians if one.name in names])
+    )
+    if is_decided_now and not is_routed:
         return CodedText("funds_choose_custodian")
     return None

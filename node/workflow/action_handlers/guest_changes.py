@@ -35,7 +35,8 @@ from node.pipeline.guests.records import (
     list_guest_changes,
 )
 from node.pipeline.guests.updates import GuestUpdate, split_updates
-from node.pipeline.preview.previewer import PlannedChange, StandingChange
+from node.pipeline.preview.previewer import PlannedChange
+from node.pipeline.preview.standing_approval import StandingChange
 from node.pipeline.ssis.ssi import find_ssis
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact

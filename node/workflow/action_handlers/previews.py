@@ -4,6 +4,7 @@
     "check previews": the same
 
 A request whose "previewed" has the digest of a preview is carried out only if it still has that effect.
+For the approval of standing data, node.pipeline.preview.standing_approval says which effects count.
 """
 
 import asyncio

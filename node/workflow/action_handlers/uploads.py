@@ -11,15 +11,20 @@ from typing import Any
 
 import structlog
 
+from adapters.link import Arrival
+from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.preview.previewer import PlannedChange
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, queue_user_action
+from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import PreparedAction, submit, wait_for_intake
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.available_actions import is_served_here, may_act
+from node.workflow.trade_actions.effect import UNKNOWN_EFFECT, classify_effects
 from node.workflow.uploads.approval import UPLOAD_ACTION, WHOLE_UPLOAD, encode_upload
 from node.workflow.uploads.arrivals import NAME_CHARACTERS, build_upload_arrival
-from node.workflow.uploads.preview import Preview, preview_upload
+from node.workflow.uploads.correction_preview import CorrectionPreview, preview_any_upload
+from node.workflow.uploads.preview import Preview
 from node.workflow.uploads.saved_layouts import RESET_ACTION, LayoutFolder
 from node.workflow.uploads.storage import load_upload
 from node.workflow.users.user import User
@@ -41,7 +46,7 @@ async def handle_upload(tools: HandlerContext, person: User, what: Mapping[str, 
         return ActionResponse(found)
     answer = await submit(tools, person, [found])
     if answer.status is ActionStatus.DONE:
-        log.info("page_sent_list", person=person.name, bytes=len(found.arrivals[0].raw))
+        log.info("page_sent_list", person=person.name, bytes=len((found.arrivals or found.files)[0].raw))
     return answer
 
 
@@ -62,23 +67,36 @@ def _build_dispatch(
     with tools.view() as view:
         if not is_served_here(view, rights.institution):
             return ActionStatus.FORBIDDEN
-        preview = preview_upload(view, rights.institution, given, answers)
+        preview = preview_any_upload(view, rights.institution, given, answers)
         if not preview.can_be_sent or preview.digest != what["seen"]:
             return ActionStatus.DONE if preview.is_sent else ActionStatus.CHANGED
+        if isinstance(preview, CorrectionPreview) and preview.corrected.arrival:
+            return _prepare_correction(view, person, preview, preview.corrected.arrival)
         arrival = build_upload_arrival(view, rights.institution, person.name, preview.layout_id, preview.raw)
     if arrival is None:
         return ActionStatus.DONE
-    file = {"offer": sha256(given.file).hexdigest(), "words": given.name[:NAME_CHARACTERS]}
-    record = build_user_action(
-        person,
-        UserActionKind.ACTED,
-        id=arrival.origin,
-        trade=WHOLE_UPLOAD,
-        position=0,
-        act=UPLOAD_ACTION,
-        **file,
-    )
+    record = _build_record(person, preview, arrival.origin)
     return PreparedAction((arrival,), record, partial(_build_proposal, record, preview))
+
+
+def _prepare_correction(
+    view: StoreReader, person: User, preview: CorrectionPreview, arrival: Arrival
+) -> PreparedAction:
+    """Prepare a correction. Only its own client's history tells what a change does, so any rule holds it."""
+    corrected, effects = preview.corrected, [UNKNOWN_EFFECT]
+    if corrected.new_trades:
+        raws = ([encode_staff_messages(one)] for one in corrected.messages)
+        effects = [each for one in raws for each in classify_effects(view, person.rights.institution, one)]
+    record = _build_record(person, preview, f"list:correction:{sha256(arrival.raw).hexdigest()}")
+    propose = partial(_build_proposal, record, preview)
+    return PreparedAction((), record, propose, tuple(effects), files=(arrival,))
+
+
+def _build_record(person: User, preview: Preview, name: str) -> UserAction:
+    file = {"offer": sha256(preview.upload.file).hexdigest(), "words": preview.upload.name[:NAME_CHARACTERS]}
+    return build_user_action(
+        person, UserActionKind.ACTED, id=name, trade=WHOLE_UPLOAD, position=0, act=UPLOAD_ACTION, **file
+    )
 
 
 def _build_proposal(record: UserAction, preview: Preview) -> UserAction:

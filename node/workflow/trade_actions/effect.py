@@ -68,7 +68,7 @@ class ActionEffect(NamedTuple):
     amounts: _Amounts
 
 
-_UNKNOWN: Final = ActionEffect(frozenset(Act), {})
+UNKNOWN_EFFECT: Final = ActionEffect(frozenset(Act), {})
 
 
 class _Trade(NamedTuple):
@@ -113,7 +113,7 @@ def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes])
                 if meant is not None:  # a message that would be rejected now may be accepted in a moment
                     groups.append((meant if isinstance(meant, Submission) else item.submission).messages)
             elif not isinstance(item, DirectReply):
-                yield _UNKNOWN
+                yield UNKNOWN_EFFECT
     for batch in [groups] if len(raws) > 1 and groups else [[group] for group in groups]:
         yield _effect(view, institution, batch)
     yield from _effects_of_substitutions(view, institution, groups)

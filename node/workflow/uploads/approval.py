@@ -22,7 +22,8 @@ from node.pipeline.trade_notes.user_action import (
 )
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.approval import DAYS_BACK
-from node.workflow.uploads.preview import Preview, Upload, preview_upload
+from node.workflow.uploads.correction_preview import preview_any_upload
+from node.workflow.uploads.preview import Preview, Upload
 
 UPLOAD_ACTION: Final = "list"
 """The kind of action that is recorded for sending an upload."""
@@ -67,7 +68,7 @@ def find_proposed_upload(view: StoreReader, institution: str, proposal: str) -> 
     if action is None or head is None:
         return None
     given = Upload(head.name, file, from_microseconds(action.at).date())
-    return ProposedUpload(action, preview_upload(view, institution, given, head.told))
+    return ProposedUpload(action, preview_any_upload(view, institution, given, head.told))
 
 
 def decode_upload(text: str) -> bytes:

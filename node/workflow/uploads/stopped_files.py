@@ -43,7 +43,7 @@ from node.pipeline.tables.questions import Question
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.standing_answers import QUESTION_CODES
-from node.reporting.breaks.continued_rejections import build_continuation_prefix
+from node.reporting.breaks.continued_rejections import build_continuation_prefix, find_correction
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.inspection.store_reader import StoreReader
@@ -85,7 +85,7 @@ class RecentFile:
 
     rejected: references; NO_REFERENCE stands for all but those that were answered `apart`.
     stopped: those rejected for a question.
-    ended: those that have gone on, or that the firm has dismissed or cancelled.
+    ended: those that have gone on, or that the firm has dismissed, cancelled or corrected.
     """
 
     raw: int
@@ -273,7 +273,7 @@ class StoppedFiles:
                 file.stopped |= names
             # The firm has dealt with the trade, so no answer may send it.
             is_dismissed = rejection.key in dismissed or rejection.reference in dismissed_references
-            if rejection.id in cancelled or is_dismissed:
+            if rejection.id in cancelled or is_dismissed or find_correction(connection, rejection.id):
                 file.ended |= names
 
     def _load_from(self, first: int) -> dict[int, RecentFile]:

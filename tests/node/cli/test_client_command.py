@@ -8,6 +8,7 @@ from pathlib import Path
 import openpyxl
 import pytest
 from scenes.manual.manual_shell import CONF, ROOT
+from scenes.messages.question_files import list_required, read_details
 from scenes.nodes.running_node import CommandResult, yakujo
 
 from node.consortium.setup.cards import SetupError
@@ -75,8 +76,11 @@ def test_other_formats_are_drafted(form: str):
 def test_fixed_width_records_are_drafted_from_their_field_list():
     orders = CONF / "samples" / "orders"
     options = (*KNOWN, "--fields", str(orders / "fields.csv"), "--replace")
-    unknown = re.findall(r"--column '\?=(\w+)'", add(*options, sample=orders / "orders.txt").stderr)
-    assert {"信託口座番号", "消費税率"} <= set(unknown)
+    add(*options, sample=orders / "orders.txt")
+    asked = list_required(Path("sp1/onboarding/new.questions.csv"))
+    unknown = [one.removeprefix("column:") for one in asked if one.startswith("column:")]
+    assert "信託口座番号" in unknown
+    assert "消費税率" not in unknown, "it is a constant that cannot mean a status"
     done = add(*options, *(f"--column=ignored={one}" for one in unknown), sample=orders / "orders.txt")
     assert "rejected messages: 0" in done.stdout, done.stderr
     assert "The draft reads the sample" in done.stdout, done.stderr
@@ -149,9 +153,10 @@ def add_broker(*options: str) -> str:
 
 def add_manager(*options: str) -> str:
     SAMPLE.write_text(SAMPLE.read_text().replace("Broker BIC", "Broker").replace("EXSCJPJT", "MNT"))
+    options += ("--answer=correction=page", "--answer=cancellation=page")  # its sample has no change
     done = add(*NEW, "--bic", "NEWFJPJT", *LISTS, "--counterparty", BROKER_LEI, "--replace", *options)
     assert done.returncode == 0, done.stderr
-    return " ".join(done.stdout.split())
+    return f"{' '.join(done.stdout.split())} {read_details('new')}"
 
 
 def test_both_samples_give_an_instruction_before_anybody_signs():
@@ -164,14 +169,14 @@ def test_both_samples_give_an_instruction_before_anybody_signs():
     assert "is made up" not in shown
     assert '"Growth"' in REQUEST.read_text()
     done = yakujo("client", "add", "bank", "sp1", "--custodian", "CUSTJPJT", *NEW[:2])
-    assert "{2:I541CUSTJPJT" in done.stdout, done.stderr
+    assert "{2:I541CUSTJPJT" in read_details("bank"), done.stderr
     assert not Path("sp1/exchange/bank").exists()
     Path("desk.csv").write_text(
         "Trade Date,Settle Date,Side,ISIN,Price,F1,F2\n2026-11-20,2026-11-25,Sell,JP3633400001,2800,,700\n"
     )
     done = yakujo("client", "add", "second-desk", "sp1", "--sample", "desk.csv", *NEW[:2])
     assert "trades: 2; rejected messages: 0; instructions: 3." in done.stdout, done.stderr
-    assert ":36B::SETT//UNIT/700," in done.stdout
+    assert ":36B::SETT//UNIT/700," in read_details("second-desk")
 
 
 def test_holds_and_breaks_are_listed_as_obstacles():
@@ -182,7 +187,7 @@ def test_holds_and_breaks_are_listed_as_obstacles():
     add_broker("--replace", "--ssis", "broker-ssis.csv", "--prepared-by", "Ken Sato")
     Path("list.csv").write_text("ISIN,Type\nJP3496400007,Equity\n")
     assert ":36B::SETT//UNIT/20000," in add_manager("--securities", "list.csv")
-    SAMPLE.write_text(SAMPLE.read_text().replace("56910,5691,56972601", "56911,5691,56972602"))
+    SAMPLE.write_text(SAMPLE.read_text().replace("56910,5691,56972601", "57910,5791,56973701"))
     assert "is not agreed: commission is 56910" in add_manager()
 
 
@@ -326,7 +331,7 @@ def test_a_custodian_may_have_another_bic_in_each_market():
 
     assert "is held" in add_bank("CUSTUS33").stdout
     shown = add_bank("CUSTJPJT", "CUSTUS33").stdout
-    assert "{2:I541CUSTJPJT" in shown
+    assert "{2:I541CUSTJPJT" in read_details("bank")
     assert "also name" not in shown
     assert "also name CUSTJPJT" in add_bank("CUSTGB2L", "CUSTUS33").stdout
     assert "is not a BIC" in add_bank("CUSTJPJT", "London").stderr

@@ -18,9 +18,8 @@ from adapters.xml_file import parse_xml
 from canonical.message import Role
 from node.cli.options import load_node_settings
 from node.consortium.network.network_file import Institution
-from node.consortium.setup.cards import SetupError
 from node.consortium.setup.settings import ClientSettings, load_client_settings
-from node.onboarding.mapping_tools.draft_options import DraftOptions
+from node.onboarding.mapping_tools.draft_options import AnswerError, DraftOptions
 from node.onboarding.new_client.client_files import ClientFiles, NewClient
 from node.onboarding.new_client.drafts import draft_file_client, draft_fix_client
 from node.operations.enrolment.planned_node import PlannedNode
@@ -223,7 +222,7 @@ def test_a_fix_client_is_asked_about_resets_unless_its_log_shows_them(logons, an
     new = draft_fix_client(
         "elm", MANAGER, Path("day.log"), "", {}, "", answers=[("resets", answer)] * bool(answer)
     )
-    assert any("--answer resets=" in one for one in new.questions) is is_asked
+    assert any(one.key == "resets" for one in new.questions) is (is_asked or bool(answer))
     assert link.items() <= new.settings["link"].items()
     assert not ClientSettings.model_validate(new.settings).link.advice
 
@@ -231,7 +230,7 @@ def test_a_fix_client_is_asked_about_resets_unless_its_log_shows_them(logons, an
 @pytest.mark.parametrize("answer", ["06:00", "daily", "24:00,UTC", "06:00,Tokyo"])
 def test_a_reset_time_needs_its_zone(answer: str):
     Path("day.log").write_bytes(fix_bytes("35=J|49=ELM|56=HUB|34=2|70=J1|71=0|"))
-    with pytest.raises(SetupError, match="a time with its zone"):
+    with pytest.raises(AnswerError, match="a time with its zone"):
         draft_fix_client("elm", MANAGER, Path("day.log"), "", {}, "", answers=[("resets", answer)])
 
 

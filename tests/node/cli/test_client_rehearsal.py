@@ -1,5 +1,6 @@
 """The rehearsal of `yakujo client add` reports what the running node will do with the samples."""
 
+import re
 import shutil
 import tomllib
 from decimal import Decimal
@@ -36,6 +37,10 @@ def add(name: str, bodies: tuple[str, ...], *options: str) -> str:
     done = yakujo("client", "add", name, "sp1", "--sample=own.log", *options)
     assert done.returncode == 0, done.stdout + done.stderr
     return " ".join(done.stdout.split())
+
+
+def read_details(client: str = "new") -> str:
+    return Path(f"sp1/onboarding/{client}.details.txt").read_text(encoding="utf-8")
 
 
 def add_broker(*bodies: str, third: str = "") -> str:
@@ -135,21 +140,27 @@ def test_a_broker_that_never_confirms_is_an_obstacle_for_both_firms():
     assert "rate 0% (under the proposed terms: 100%)" in shown
 
 
-def test_a_broker_that_confirms_to_a_third_firm_is_asked_to_confirm_to_this_one():
-    own = add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=THIRD)
-    for shown in (own, add_manager(allocate("A"))):
-        assert "has execution reports but no confirmation" in shown
-        assert "confirm_by_acceptance" not in shown
-    for report in map(read_report, (BROKER, MANAGER)):
-        assert "need not confirm" not in report
-        assert "net amount may differ" in report
+@pytest.mark.parametrize(
+    ("answer", "step", "rate"),
+    [
+        ("JA", "confirm_by_acceptance", "0% (under the proposed terms: 100%)"),
+        ("JB", "confirm_by_calculation", "0%;"),
+    ],
+)
+def test_each_relationship_gets_the_rule_that_its_own_messages_support(answer: str, step: str, rate: str):
+    """The broker confirms to a third firm, and accepts either this firm's allocation or that firm's."""
+    add_broker(fill("A"), confirm("B", "F1", "THIRD"), f"P|70={answer}|87=0", third=THIRD)
+    shown = add_manager(allocate("A"))
+    assert (re.findall(r"confirm_by_\w+", shown), f"rate {rate}" in shown) == ([step], True)
+    assert ("need not confirm" in read_report(MANAGER)) is (answer == "JA")
+    assert "net amount may differ" in read_report(MANAGER)
 
 
 def test_an_acceptance_that_no_sample_shows_is_unproven():
-    add_broker(fill("A"))
+    add_broker(fill("A"), confirm("B", "F1", "THIRD"), third=THIRD)
     shown = add_manager(allocate("A"))
     assert "rate 0% (under the proposed terms: unproven, at most 100%)" in shown
-    assert "Unknown: whether Minato accepts allocations" in shown
+    assert "Unknown: whether Minato accepts allocations" in read_details()
 
 
 def test_a_broker_may_acknowledge_a_confirmation_although_its_sample_does_not():
@@ -193,7 +204,8 @@ def test_contract_notes_for_an_absent_firm_are_not_taken_for_execution_reports()
     header = "Ref,Client,Fund,Side,ISIN,Trade Date,Settlement Date,Currency,Price,Quantity,Commission\n"
     Path("own.csv").write_text(header + "T1,NEW,F1,Buy,JP3633400001,2026-11-20,2026-11-25,JPY,2800,100,0\n")
     firm = (f"--institution={BROKER}", "--name=Minato", "--role=broker", f"--counterparty=NEW={MANAGER}")
-    done = yakujo("client", "add", "minato", "sp1", "--sample=own.csv", *firm, "--answer=tax:(JP, JPY)=none")
+    answers = ("--answer=tax:(JP, JPY)=none", "--answer=correction=page", "--answer=cancellation=page")
+    done = yakujo("client", "add", "minato", "sp1", "--sample=own.csv", *firm, *answers)
     assert (done.returncode, "Obstacle" in done.stdout) == (0, False), done.stdout + done.stderr
 
 
@@ -208,11 +220,12 @@ def charge(confirmation: str, yen: int) -> str:
 def test_a_made_up_message_proves_nothing_until_the_real_one_is_rehearsed():
     assert "rate unproven, at most 100%" in add_broker(*CONFIRMED)
     again = f"client add minato sp1 --institution {BROKER}"
-    assert again in add_manager(allocate("A"))
+    add_manager(allocate("A"))
+    assert again in read_details()
     before = {one: one.read_bytes() for one in Path().rglob("*") if one.is_file()}
     assert "straight-through rate 100%;" in yakujo(*again.split()).stdout
     changed = {one.name for one in Path().rglob("*") if one.is_file() and one.read_bytes() != before.get(one)}
-    assert changed == {f"{BROKER}.readiness.html", f"{BROKER}.readiness.json"}  # nothing is booked or sent
+    assert changed == {f"{BROKER}.readiness.html", f"{BROKER}.readiness.json", "minato.details.txt"}
     assert yakujo(*again.split(), "--port=9877").returncode == 2  # a change is never ignored
 
 
@@ -223,8 +236,8 @@ def test_the_terms_end_a_rounding_but_no_real_difference():
     assert "Rounding difference: 1" in shown
     assert "Charges differ: 1" in shown
     assert "rate 0% (under the proposed terms: 50%)" in shown
-    # Fees are not among the amounts, as this node has never announced its release.
-    assert "A fund can lose at most 4 JPY on each allocation." in read_report(MANAGER)
+    assert shown.count("Obstacle:") == 1
+    assert "A fund can lose at most 5 JPY on each allocation." in read_report(MANAGER)
 
 
 def test_a_report_has_nothing_of_another_firms_sample_or_ssis():
@@ -234,7 +247,7 @@ def test_a_report_has_nothing_of_another_firms_sample_or_ssis():
     shown = add_manager(allocate("A"), allocate("B").replace("70=JB", "70=<b>JB"))
     report = read_report(MANAGER)
     for secret in ("287391", "MGTCBEBE", "SECRET2", "CBF1"):
-        assert secret in shown
+        assert secret in shown + read_details()
         assert secret not in report
     assert "SECR" not in report
     assert "THIRD" not in report
@@ -251,9 +264,38 @@ def test_a_market_that_the_sample_lacks_is_tried_with_the_custodians_requirement
     assert "stamp" in obstacle
 
 
+@pytest.mark.parametrize(
+    ("rows", "fund", "rate"),
+    [
+        pytest.param("F1,JP,{},1\nF2,JP,{},", "F2", "0%", id="in the sample"),
+        pytest.param("F1,JP,{},1\nF2,JP,{},2\nF3,JP,{},", "F3", "unproven", id="another fund"),
+        pytest.param(",JP,{},1\n,CH,INSECHZZ,CUSTCHZZ,", "F1", "unproven", id="another market"),
+        pytest.param("F1,JP,{},F1\nF2,JP,{},F2", "", "100%", id="the custodian uses the fund's code"),
+    ],
+)
+def test_a_funds_code_in_place_of_its_account_is_an_obstacle(rows: str, fund: str, rate: str):
+    Path("funds.csv").write_text("account\nF1\nF2\nF3\n")
+    rows = rows.replace("{}", "JJSDJPJT,CUSTJPJT")
+    Path("manager-ssis.csv").write_text(f"account,market,place,agent,safekeeping\n{rows}\n")
+    add_broker(*CONFIRMED)
+    shown = add_manager(allocate("A"))
+    assert f"straight-through rate {rate};" in shown
+    for text in (shown, read_report(MANAGER).replace("&#39;", "'")):
+        assert re.findall(r"for (\w+) have the fund's code in place of", text) == [fund][: bool(fund)]
+        assert ("100%" in text.partition("</style>")[2] + shown) is not bool(fund)
+
+
+def test_specimens_and_terms_are_in_the_report_and_not_on_the_terminal():
+    add_broker(*CONFIRMED)
+    shown = add_manager(allocate("A"))
+    for text in ("{2:I541CUSTJPJT", "may differ by up to"):
+        assert (text in shown, text in read_report(MANAGER)) == (False, True)
+    assert re.search(r"first instruction: :97A::SAFE//(1234567|7654321) ", shown)
+
+
 def test_a_correction_of_a_trade_before_the_sample_is_unknown():
     shown = add_manager(allocate("A"), allocate("B").replace("71=0", "71=2|72=EARLIER"))
-    assert "Unknown: the messages JB" in shown
+    assert "Unknown: the messages JB" in read_details()
     assert "Obstacle" not in shown
 
 

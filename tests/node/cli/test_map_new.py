@@ -123,3 +123,18 @@ def test_signed_cash_amounts_are_shown_as_the_node_sends_them(tmp_path: Path):
     _, tried = run("try", sample, "--mapping", draft(tmp_path, SIGNED.encode()))
     nets = [one for one in tried["messages"][-1]["fields"] if one["native"] == "Net"]
     assert [(one["text"], one["value"]) for one in nets] == [("-56972601", "56972601")]
+
+
+@pytest.mark.parametrize(
+    ("document", "code"),
+    [
+        ({"date": "2026-11-20", "trades": []}, 2),
+        ({"status": "ok", "count": 0}, 2),
+        ({"page": 1, "pageSize": 100, "total": 0, "trades": []}, 2),
+        ({"Qty": "100", "a": "x"}, 0),
+        ([{"a": "X1", "b": "10", "c": "1.5"}, {"a": "X2", "b": "20", "c": "2.5"}], 0),
+    ],
+)
+def test_a_document_without_trades_is_no_sample(tmp_path: Path, document: object, code: int):
+    (sample := tmp_path / "day.json").write_text(json.dumps(document))
+    assert yakujo("map", "new", sample).returncode == code

@@ -8,6 +8,7 @@ import pytest
 from instruction_samples import instruction
 from scenes.manual.manual_shell import CONF
 from scenes.messages.mt_messages import confirmation, execution
+from scenes.messages.question_files import fill_in, read_questions
 from scenes.nodes.network_setup import INVESTOR, network
 from scenes.nodes.running_node import yakujo
 
@@ -15,7 +16,9 @@ from canonical.conditions import Conditions
 from canonical.settlement.instruction import Movement
 from canonical.settlement.next_step import build_release, taking_back
 from canonical.trade import SettlementSide
+from node.consortium.setup.cards import SetupError
 from node.consortium.setup.settings import load_client_settings
+from node.onboarding.new_client.question_file import QuestionFile
 from node.pipeline.clients.client import Client
 
 pytestmark = pytest.mark.heavy
@@ -44,11 +47,18 @@ def add(source: str, answers: str = "", code: int = 0) -> str:
 
 
 def test_an_mt_firm_is_asked_until_it_answers():
-    assert add("--sample=own.fin").count("Question:") == 3
+    path = DRAFT.with_suffix(".questions.csv")
+    assert "copies, informs, lone_local_commission" in add("--sample=own.fin")
+    assert read_questions(path)["lone_local_commission"]["Proposed"] == "commission"
     assert load_client_settings(DRAFT).reading.model_dump(exclude_defaults=True) == {"all_parties": True}
-    assert "Question:" not in add(
-        "--sample=own.fin", "copies=none informs=MT513 lone_local_commission=commission"
-    )
+    fill_in({"informs": "MT599", "lone_local_commission": "ok"}, path)
+    with pytest.raises(SetupError, match="lacks the answer to informs"):
+        QuestionFile(path, "YAKUJOTRIALBROKER023").check_applied()
+    assert "informs: “MT599” is no valid answer" in add("--sample=own.fin", "copies=none", code=1)
+    with pytest.raises(SetupError, match="lacks the answer to informs"):
+        QuestionFile(path, "YAKUJOTRIALBROKER023").check_applied()
+    fill_in({"informs": "mt513"}, path)
+    assert "lone_local_commission" not in add("--sample=own.fin")
     draft = load_client_settings(DRAFT)
     assert (draft.copies, draft.reading.informs) == ({}, ("MT513",))
     assert draft.reading.lone_local_commission == "commission"

@@ -8,6 +8,7 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from scenes.messages.question_files import read_details, read_questions
 from scenes.messages.table_links import MANAGER, Link, list_sides
 from scenes.nodes.running_node import yakujo
 
@@ -53,7 +54,7 @@ def _folder(tmp_path, monkeypatch):
 
 
 def add(*given: bytes | str) -> tuple[int, str]:
-    """Draft the client from a folder of samples, with answers and options."""
+    """Draft the client from a folder of samples, with answers and options. Open questions end the text."""
     if not Path("sp1").exists():
         Path("securities.csv").write_text(SECURITIES)
         Path("days").mkdir()
@@ -65,7 +66,10 @@ def add(*given: bytes | str) -> tuple[int, str]:
     done = yakujo(
         "client", "add", "desk", "sp1", "--sample=days", f"--institution={MANAGER}", "--replace", *options
     )
-    return done.returncode, " ".join((done.stdout + done.stderr).split())
+    asked = (
+        f"{key}=? {' '.join(row.values())}" for key, row in read_questions().items() if not row["Answer"]
+    )
+    return done.returncode, " ".join((*(done.stdout + done.stderr).split(), read_details(), *asked))
 
 
 @contextmanager
@@ -328,7 +332,7 @@ def test_all_samples_are_asked_about_and_tried():
 
 def test_a_code_that_only_follows_the_security_is_not_taken_as_the_key():
     rows = {"Ref": "EQ1"}, {"Ref": "EQ1", "Price": "11"}, CITI | {"Ref": "EQ2"}
-    assert "'?=Ref'" in add(write(*rows))[1]
+    assert "column:Ref=?" in add(write(*rows))[1]
     assert "reference=Ref" in add(write(rows[0], rows[0] | SECOND, rows[2]))[1]
 
 

@@ -1,12 +1,13 @@
 """`yakujo client add` asks all its questions about a table in one run, and saves only what it has shown."""
 
 import io
-import shlex
+import json
 import tomllib
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from scenes.messages.question_files import fill_in, list_required, read_details, read_questions
 from scenes.messages.table_links import MANAGER, table
 from scenes.messages.table_links import add as add_link
 from scenes.nodes.running_node import yakujo
@@ -24,14 +25,14 @@ Trade Ref,Action,Fund,Side,Quantity,ISIN,Lvl,Alpha,Currency,Trade Date,Settle Da
 T1,A,F1,1,100,JP3633400001,2800.5,0.25,JPY,01/12/2026,03/12/2026,DMA
 """
 ANSWERS = {
-    "?=Lvl": "price",
-    "?=Alpha": "ignored",
-    "column_of:counterparty=?": "none",
-    "title_text:Printed by O'Neil=?": "irrelevant",
-    "price_unit:Lvl=?": "1",
-    "date_order=?": "day",
-    "action_code:A=?": "new",
-    "side_code:1=?": "sell",
+    "column:Lvl": "price",
+    "column:Alpha": "ignored",
+    "column_of:counterparty": "none",
+    "title_text:Printed by O'Neil": "irrelevant",
+    "price_unit:Lvl": "1",
+    "date_order": "day",
+    "action_code:A": "new",
+    "side_code:1": "sell",
 }
 
 
@@ -55,22 +56,25 @@ def add(sample: bytes, *options: str):
     )
 
 
+def list_choices(key: str) -> list[str]:
+    return [one.partition(" = ")[0] for one in read_questions()[key]["Choices"].split(" | ")[1:]]
+
+
 def load_saved() -> dict:
     return tomllib.loads(MAPPING.read_text())["table"]
 
 
-def test_the_completed_command_makes_the_draft_ready():
+def test_the_completed_file_makes_the_draft_ready():
     first = add(DOUBTFUL)
     assert first.returncode == 1
     assert max(map(len, (first.stdout + first.stderr).splitlines())) <= 80
     assert load_saved()["answers"].keys() <= {"counterparty", "decimal_mark"}  # nothing that was assumed
-    _, *words = shlex.split(first.stderr.partition("and run:")[2].replace("\\\n", ""))
-    assert ANSWERS.keys() <= set(words)
-    assert words.count("--replace") == 1
-    second = yakujo(*(one.replace("?", ANSWERS.get(one, "?")) for one in words))
+    assert all(one["Evidence"] and one["Proposed"] for one in read_questions().values())
+    fill_in(ANSWERS)
+    second = yakujo("client", "add", "desk", "sp1", "--sample=my trades.csv", f"--institution={MANAGER}")
     assert "trades: 1; rejected messages: 0;" in second.stdout, second.stderr
     assert load_saved()["answers"]["date_order"] == "day"
-    shown, saved = " ".join(second.stdout.split()), load_saved()
+    shown, saved = read_details(), load_saved()
     assert "Not read Alpha, Via." in shown
     assert all(f"{field}={name}" in shown for name, field in saved["columns"].items() if field != "ignored")
     assert shown.count(" Answer ") == len(saved["answers"].keys() - {"counterparty"})
@@ -95,7 +99,8 @@ def test_plain_words_need_no_answer_and_no_code_is_guessed():
 
 def test_a_possible_counterparty_column_must_be_decided_before_activation():
     sample = table("Trade Ref,Via,Fund,Side,Quantity", "T1,EXSC,F1,Buy,100", "T2,OTHR,F1,Buy,200")
-    assert "answer: column_of:counterparty=none|Via" in add(sample).stderr
+    assert add(sample).returncode == 1
+    assert list_choices("column_of:counterparty") == ["none", "Via"]
     plan = PlannedNode(Path("sp1"), load_settings(Path("sp1/node.toml")), MANAGER)
     [problem] = find_draft_problems(
         ClientFiles(Path("sp1"), "desk"), plan.firm, plan.current, None, plan.try_table
@@ -107,9 +112,12 @@ def test_a_possible_counterparty_column_must_be_decided_before_activation():
 
 
 def test_an_undecided_column_with_a_given_code_may_name_the_counterparty():
-    sample = table("Trade Ref,InstructingParty,Via,Fund,Side,Quantity", "T1,C20931,DMA,F1,Buy,100")
-    done = add(sample, "--counterparty=C20931=YAKUJOTRIALBROKER023")
-    assert "column_of:counterparty=none|InstructingParty|Via" in done.stderr
+    sample = table(
+        "Trade Ref,InstructingParty,Via,Fund,Side,Quantity", "T1,C20931,DMA,F1,Buy,100", "T2,C7,DMA,F1,Buy,5"
+    )
+    add(sample, "--counterparty=C20931=YAKUJOTRIALBROKER023")
+    assert read_questions()["column:InstructingParty"]["Proposed"] == "counterparty"
+    assert "counterparty" not in load_saved()["columns"].values()
 
 
 def test_a_fee_between_gross_and_net_needs_no_unit_and_a_wrong_one_stops():
@@ -136,7 +144,8 @@ def test_a_fee_between_gross_and_net_needs_no_unit_and_a_wrong_one_stops():
 
 def test_an_order_number_in_each_row_may_be_its_key():
     sample = table("OrderNumber,Fund,Side,Quantity", "A1,F1,Buy,100", "A2,F2,Buy,200")
-    assert "unowned_order|reference|allocation_id=OrderNumber" in add(sample).stderr
+    assert add(sample).returncode == 1
+    assert list_choices("column:OrderNumber") == ["unowned_order", "reference", "allocation_id"]
     assert "give changes or state" in add(sample, "--answer=files=all").stderr
     assert (
         "trades: 1; rejected messages: 0;"
@@ -154,15 +163,16 @@ PRIME_BROKER = table(
 
 def test_a_rival_action_column_and_a_row_key_are_asked_about_in_the_first_run():
     answers = {
-        "column_of:action=?": "Transaction Status",
-        "?=Client Ref": "allocation_id",
-        "status:Transaction Type: TR001=?": "send",
+        "column_of:action": "Transaction Status",
+        "column:Client Ref": "allocation_id",
+        "status:Transaction Type: TR001": "send",
     }
-    _, *words = shlex.split(add(PRIME_BROKER).stderr.partition("and run:")[2].replace("\\\n", ""))
-    second = yakujo(*(one.replace("?", answers.get(one, "?")) for one in words))
+    add(PRIME_BROKER)
+    fill_in(answers)
+    second = add(PRIME_BROKER)
     assert "trades: 1; rejected messages: 0;" in second.stdout, second.stderr
     assert (load_saved()["key"], load_saved()["columns"]["Transaction Status"]) == ("allocation_id", "action")
-    assert "side_code:CODE=buy" in second.stdout
+    assert "side_code:CODE=buy" in read_details()
 
 
 def test_an_ignored_record_type_is_asked_about_only_when_it_changes(tmp_path):
@@ -228,8 +238,9 @@ def test_check_names_a_tax_that_an_earlier_release_has_guessed():
 
 
 def test_a_counter_is_asked_about_without_a_unit():
-    asked = add(table("Trade Ref,Fund,Side,Quantity,revision,Alpha", "T1,F1,Buy,100,1,7")).stderr
-    assert "?=revision" in asked
+    add(table("Trade Ref,Fund,Side,Quantity,revision,Alpha", "T1,F1,Buy,100,1,7"))
+    asked = read_questions()
+    assert "column:revision" in list_required()
     assert "amount_unit:revision" not in asked
     assert "amount_unit:Alpha" in asked
 
@@ -240,5 +251,18 @@ def test_only_a_manager_whose_funds_are_known_has_unregistered_ones():
     firm = ("--institution=5493001KJTIIGC8Y1R12", "--name=Minato", "--role=broker", "--bic=MNTOJPJT")
     options = ("--sample=my trades.csv", "--counterparty=549300BG2K7M9VQ3F105")
     asked = " ".join(yakujo("client", "add", "minato", "sp1", *firm, *options).stderr.split())
-    assert "side_code:7=?" in asked
+    assert "side_code:7" in asked
     assert "not registered" not in asked
+
+
+def test_a_feeds_heartbeats_are_proposed_as_no_trades_and_hide_no_question(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    terms = {"type": "trade", "orderId": "O1", "broker": "BRKAJPJT", "isin": "JP3633400001", "side": "Buy"}
+    terms |= {"tradeDate": "2026-11-20", "price": 2845, "currency": "JPY", "quantity": 100}
+    trades = [terms | {"tradeId": f"T{number}", "account": f"F{number}"} for number in (1, 2)]
+    (tmp_path / "feed.json").write_text(json.dumps({"events": [*trades, *[{"type": "heartbeat"}] * 2]}))
+    yakujo("init", "sp1")
+    options = ("--sample=feed.json", f"--institution={MANAGER}", "--column=reference=orderId")
+    yakujo("client", "add", "desk", "sp1", *options)
+    proposed = {key: row["Proposed"] for key, row in read_questions().items()}
+    assert (proposed["status:type: heartbeat"], proposed["column:tradeId"]) == ("skip", "allocation_id")

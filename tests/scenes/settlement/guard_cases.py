@@ -46,6 +46,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.publishing.capabilities import Capability, forget_capabilities, record_capabilities
 from node.pipeline.publishing.outbox import queue_submission
+from node.pipeline.publishing.upgrade_state import FINAL, announce_upgrade
 from node.pipeline.settlement import due_messages, holds
 from node.pipeline.settlement.attempts import name_attempt
 from node.pipeline.settlement.decisions import build_cancelled
@@ -586,6 +587,7 @@ FACTS = {
     "not_served": lambda case: setattr(case.deliveries, "sp", ELSEWHERE),
     "no_range": _run_sql("DELETE FROM instructing"),
     "old_release": lambda case: forget_capabilities(case.store, HERE),
+    "finalizing": lambda case: announce_upgrade(case.store, HERE, FINAL),
     "old_release_elsewhere": lambda case: forget_capabilities(case.store, ELSEWHERE),
     "old_release_at_broker": lambda case: forget_capabilities(case.store, "sp1"),
     "no_ssis": _run_sql("DELETE FROM standing_detail"),

@@ -28,8 +28,8 @@ PACKAGES = {
         "writers",
         "tables",
         "clients",
-        "outbound",
         "ssis",
+        "outbound",
         "settlement",
         "statements",
         "guests",
@@ -87,6 +87,10 @@ SPEAKERS = (
     "node/pipeline/clients/table_client.py",
     "node/onboarding/new_client/new_mapping.py",  # shares their vocabulary of headers and units
     "node/onboarding/new_client/table_survey.py",  # the same
+    "node/onboarding/new_client/likely_answers.py",  # the same
+    "node/onboarding/new_client/proved_columns.py",  # the same
+    "node/onboarding/new_client/question_rows.py",  # the firm returns its answers as CSV or a workbook
+    "node/onboarding/new_client/question_file.py",  # the same
     "node/onboarding/new_client/contract_questions.py",  # the same
     "node/onboarding/new_client/answer_mappings.py",  # decodes a table's sample as its reader does
     "node/core/base/list_files.py",  # reads lists that operators keep
@@ -95,7 +99,13 @@ SPEAKERS = (
     "node/operations/governance/master_lists.py",  # the same
     "node/pipeline/ssis/ssi_columns.py",  # the same
     "node/pipeline/ssis/ssi_lists.py",  # the same
-    "node/operations/recovery/custodian_list.py",  # the same
+    *(  # these read the lists that a new firm hands over
+        f"node/operations/enrolment/{name}.py"
+        for name in ("handover", "first_data", "first_funds", "broker_accounts", "list_questions")
+    ),
+    "node/operations/enrolment/tolerance_*.py",  # reads its table of tolerances
+    "node/onboarding/new_client/change_marks.py",  # uses the vocabulary of tables
+    "node/operations/recovery/custodian_list.py",  # reads a custodian's list
     "node/cli/quarantine.py",  # prints the problems of that list
     "node/reporting/stats/tables.py",  # guards its cells for spreadsheets
     "node/onboarding/shadow/*",  # serves the link that answers nobody, and writes sheets for people
@@ -128,7 +138,11 @@ OWNERS = {
     ),
     "pkcs11": ("node/core/keys/pkcs11.py",),
     "typer": ("node/cli/*",),
-    "jinja2": ("node/web/page/*", "node/operations/rehearsal/report_files.py"),
+    "jinja2": (
+        "node/web/page/*",
+        "node/operations/rehearsal/report_files.py",
+        "node/trials/demo/tour/site.py",
+    ),
     "OpenSSL": ("adapters/links/fix/*",),
     "cryptography": (  # the front of the FIX engine ends TLS
         "node/*",

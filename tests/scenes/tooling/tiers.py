@@ -115,7 +115,7 @@ REAL_DATE = {
         "project/test_gate_run.py",
         "project/test_run_report.py",
         "project/test_seeds.py",
-        "whole/test_adding_a_format.py",
+        "whole/test_contributing_examples.py",
         "whole/test_comparison.py",
         "whole/test_conflict_hosts.py::test_beside_an_earlier_release_*",
         "whole/test_container_image.py",

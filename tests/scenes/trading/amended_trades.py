@@ -5,6 +5,8 @@ The trade is 1,000 shares at 1,000 yen, with a commission of 0.1 % and a tenth o
 
 from typing import Any, NamedTuple
 
+from canonical.contracts.facade import Feature, has_feature
+
 FUNDS, FREE_A, FREE_B = ["A 600", "B 400"], ["A 600 commission=0", "B 400"], ["A 600", "B 400 commission=0"]
 USUAL = (600_660, 400_440)
 
@@ -17,6 +19,7 @@ class Step(NamedTuple):
     status: str | None = None
     nets: tuple[int, ...] | None = None
     drafted: tuple[str, tuple[int, ...]] | None = None
+    equal_status: str | None = None
 
     def gives(self, status: str, *nets: int) -> "Step":
         """Return the step with what is expected after it."""
@@ -26,8 +29,14 @@ class Step(NamedTuple):
         """Return the step with what is expected instead from matching/8 on."""
         return self._replace(drafted=(status, nets or self.nets or ()))
 
+    def with_equal_books(self, status: str) -> "Step":
+        """Return the step with the status that is expected instead from matching/9 on."""
+        return self._replace(equal_status=status)
+
     def under(self, contract: str) -> "Step":
         """Return the step with what a matching version is expected to give."""
+        if self.equal_status and has_feature(contract, Feature.EQUAL_BOOKS):
+            return self._replace(status=self.equal_status)
         has_drafts = self.drafted and contract not in ("matching/6", "matching/7")
         return self.gives(self.drafted[0], *self.drafted[1]) if has_drafts else self
 
@@ -432,7 +441,7 @@ CORRECTIONS: dict[str, list[Step]] = {
     "a reallocated fund is confirmed": [
         *REALLOCATED,
         mt515("D", "B 400"),
-        answer("manager", "D").gives("MAGR", *USUAL),
+        answer("manager", "D").gives("MAGR", *USUAL).with_equal_books("receipt"),
         mt515("C2", FREE_A[0], replaces="C"),
         answer("manager", "C2").gives("MAGR", 600_000, 400_440),
         cancel("broker", "D"),

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from canonical.contracts import NEWEST
 from node.consortium.setup.settings import ClientSettings
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from scenes.nodes.api_routes import call_operation
@@ -114,10 +115,14 @@ def find_answer(acts: Mapping[str, Any], act: str = "confirm_figures") -> dict[s
 class TwoProviders:
     """A scene in which sp1 serves the firm `first`, and sp2 the other. nodes: by firm, the serving one."""
 
-    def __init__(self, root: Path, first: str = INVESTOR, *, instructs: bool = True) -> None:
+    def __init__(
+        self, root: Path, first: str = INVESTOR, *, instructs: bool = True, contract: str = NEWEST
+    ) -> None:
         [second] = {BROKER, INVESTOR} - {first}
         served = {"sp1": (first,), "sp2": (second, RIVAL), "sp3": ()}
-        self.scene: Scene = in_folder(root, MemoryLedger(), {}, served, agreeing=OPEN_FIGURES)
+        self.scene: Scene = in_folder(
+            root, MemoryLedger(), {}, served, contract=contract, agreeing=OPEN_FIGURES
+        )
         self.nodes = {first: self.scene.sp1, second: self.scene.sp2}
         self._links = {lei: [node.link] for lei, node in self.nodes.items()}
         for lei, node in self.nodes.items():

@@ -195,9 +195,10 @@ SOUND = {
     "nothing in common": [allocate(funds=["C 70"], quantity="70", price="990", **NONE), *singly(**NONE)],
     "another order was cancelled": [allocate(**O2), cancel("manager", "J"), *affirmed()],
     "a sale is open": [allocate(funds=HALF, quantity="500", side="sell", **NONE), *affirmed(**NONE)],
-    "other figures were cancelled before": [
+    "other figures were cancelled and allocated again": [
         allocate(funds=HALF, quantity="500", **NONE),
         cancel("manager", "J"),
+        allocate("J2", **NONE),
         *affirmed(**NONE),
     ],
     "cancelled and rebooked": [*CROSSED, cancel("manager", "J"), allocate("J2"), affirm()],
@@ -278,6 +279,11 @@ HELD = {
     },
     "cancelled": {
         "crossed": [*CROSSED, cancel("manager", "J"), affirm(how="deliberate")],
+        "other figures were cancelled before": [
+            allocate(funds=HALF, quantity="500", **NONE),
+            cancel("manager", "J"),
+            *affirmed(**NONE),
+        ],
         "a withdrawn trade is repeated": [
             allocate(),
             *affirmed(funds=EVEN),
@@ -344,6 +350,13 @@ HELD = {
             figures("J2", EVEN, replaces="J"),
             report("S2", FREE_A, replaces="S"),
             affirm("S2", "deliberate"),
+        ],
+        "a dropped fund is confirmed as new": [
+            allocate(),
+            *singly(),
+            figures("J2", FUNDS[:1], quantity="600", replaces="J"),
+            answer("broker", "J2"),
+            *singly("L", FUNDS[1:]),
         ],
         "into another deal": [
             allocate(**NONE),
@@ -423,7 +436,7 @@ HELD = {
         "the second of two equal slices": [*AGREED, allocate("J2"), *affirmed("S2", EVEN)],
         "its cancellation is refused": [
             allocate(),
-            *affirmed(funds=EVEN),
+            *affirmed(price="1100"),
             cancel("manager", "J"),
             answer("broker", "XJ", agreed=False),
         ],

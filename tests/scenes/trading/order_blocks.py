@@ -1,5 +1,6 @@
 """An order that is booked in blocks, for a broker that confirms, accepts or leaves it to the calculation."""
 
+from canonical.contracts import NEWEST
 from scenes.trading.order_desks import BOTH, Desks, nets
 from scenes.trading.trades import BROKER, INVESTOR
 
@@ -18,7 +19,7 @@ FIRST, SECOND = nets(BOTH, "10.25"), nets(HALF, "10.55")
 class Order(Desks):
     """A broker whose blocks are confirmed in one of three ways."""
 
-    def __init__(self, style: str, contract: str = "matching/8") -> None:
+    def __init__(self, style: str, contract: str = NEWEST) -> None:
         super().__init__(contract, **RULES[style])
         self.style = style
 

@@ -10,7 +10,7 @@ An entry arrives:
 
 Its statements join a side:
     grouping, references                find the side, also after a replacement
-    single_funds, attribution           build blocks from messages about one fund; find the trade of each
+    single_funds                        builds blocks from messages about one fund
     repetition                          counts a fund once that a broker confirms twice
 
 Sides become a trade:
@@ -18,6 +18,7 @@ Sides become a trade:
     lines, line_sets, line_index,       regroup open sides by their equal lines
     line_singles
     affirmed, running_totals            confirmations that are affirmed singly, without an allocation
+    late_allocations                    allocations that equal an affirmed trade only later
 
 Execution reports:
     executions, booking, orders         read them, as they are booked, and of several orders
@@ -26,7 +27,11 @@ Execution reports:
     order_changes, released_reports     later reports; those of a cancelled trade
 
 An agreed trade changes:
-    drafts, draft_claims, pending       which messages ask to change it
+    equal_books                         the four rules: begin here
+    drafts, pending                     file requests and their answers
+    draft_proofs, draft_gaps,           which new statements join a draft at once, and in whose place
+    attribution
+    draft_completion, draft_strays      which open statements complete the drafts later
     draft_trial, draft_outcomes, twins  what both firms' drafts make of it, also among equal trades
     changes, single_changes             carry a change out, also of a single fund
     consent, implied_consent            the statement that a consent makes, and the report that it covers
@@ -36,7 +41,8 @@ An agreed trade changes:
 The trade is compared and reported:
     parts, trade                        derive each side's parts, and the trade from both sides
     calculation, order_formats          the shared calculation, and each part's order format for its tariff
-    comparison, fields, details         statuses and differences
+    comparison, part_comparison,        statuses and differences
+    fields, details
     record, consistency, revisions      the agreed record, its invariants, and when it gets a new revision
     trust_bank                          the trust bank's affirmation
     results, disclosure                 what the parties are sent, and which amounts are withheld
@@ -46,9 +52,9 @@ All steps use:
     book, side, statement, draft,       the state
     links, figures
     storage                             its stored form; no other module imports versions 1 to 5
-    features, earlier                   where the versions differ; what only 6 and 7 run
+    features, earlier                   where the versions differ; what only 6 to 8 run
 
-Each module's docstring specifies its decisions under matching/8, in these words:
+Each module's docstring specifies its decisions under matching/9, in these words:
 
     party, investor   one of the two firms; the asset manager
     statement         a message with figures, or a consent (`statement`)
@@ -67,4 +73,6 @@ Do an order's blocks fit its execution report?
 Which changes to an agreed trade are pending?
     Each firm's draft. One table (`draft_outcomes`) decides what becomes of both, and
     node.pipeline.history.drafts reads them for the node.
+Which changing trade is a new statement about?
+    The one for which it has proof (`draft_proofs`), or whose drafts it completes (`draft_completion`).
 """

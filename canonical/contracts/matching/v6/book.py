@@ -211,12 +211,13 @@ class Book:
     def move_statements(self, side: TradeSide, to: TradeSide, statements: Sequence[Statement]) -> None:
         """Move some of a side's statements, and the responses to them, to another side of its party."""
         moved = [one.source for one in statements]
-        responses = [one for one in side.responses if one.answers in moved]
+        responses, dormant = [one for one in side.responses if one.answers in moved], side.dormant
         sources = (*moved, *(one.source for one in responses))
         self.move_mentions(side, to, [f"{one.author}/{one.reference}" for one in sources])
         self.restate(side, [one for one in side.statements if one not in statements])
         self.restate(to, (*to.statements, *statements))
         self.add_responses(to, responses)
+        to.set_dormant((*to.dormant, *dormant))
 
     def move_mentions(self, side: TradeSide, to: TradeSide, mentions: Sequence[str]) -> None:
         """Register some of the messages about a side under another."""

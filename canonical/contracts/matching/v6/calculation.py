@@ -11,6 +11,7 @@ confirms for the broker, but never a factor, interest or second currency that on
 from collections.abc import Iterator
 from dataclasses import replace
 from decimal import Decimal
+from functools import lru_cache
 from typing import Final
 
 from canonical.calculation.calculation import Calculation, calculate
@@ -67,6 +68,9 @@ _WORDING: Final = {
 }
 """Plainer phrases for the calculation's problems, whose own texts are part of earlier versions' results."""
 
+calculate_cached: Final = lru_cache(maxsize=8)(calculate)
+"""Each message about one of a block's funds needs the same calculation of the whole block."""
+
 
 def calculate_trade(trade: Trade, *, is_requested: bool = False) -> Calculation | tuple[Problem, ...]:
     """Calculate a trade's amounts, or return the problems that prevent it."""
@@ -75,7 +79,8 @@ def calculate_trade(trade: Trade, *, is_requested: bool = False) -> Calculation 
         return (Problem(field="funds", rule=Rule.REQUIRED, text=text),)
     if (problem := OrderFormats(trade).find_problem()) is not None:
         return (problem,)
-    found = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
+    calendars = find_calendar(trade), trade.context.entry.calendars
+    found = calculate_cached(deal, trade.rules, REMAINDER, *calendars)  # pyright: ignore[reportArgumentType] - a frozen model has a hash
     if not isinstance(found, Calculation):
         return tuple(one.model_copy(update={"text": reword(one.text)}) for one in found)
     if deal.settlement_date is not None and (deal.face_amount or found.settlement_date is not None):

@@ -5,6 +5,7 @@ A request is an ordinary replacement, cancellation or adoption. It is filed, and
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Self
 
 from canonical.contracts.matching.v6.acceptance import accept_allocations
@@ -24,6 +25,7 @@ from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.effects import Effects
 from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
+from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.pending import (
     Request,
     list_requests,
@@ -41,7 +43,7 @@ from canonical.contracts.matching.v6.single_changes import (
     renew_repetition,
     retire_request,
 )
-from canonical.contracts.matching.v6.single_funds import total_broker_blocks
+from canonical.contracts.matching.v6.single_funds import sends_singly, total_broker_blocks
 from canonical.contracts.matching.v6.statement import read_statement
 from canonical.contracts.matching.v6.storage import Change, Values, discard, security_key
 from canonical.contracts.matching.v6.supersession import note_restatement
@@ -95,11 +97,27 @@ class ChangeHandler:
         """Return a handler for a copy of the book as it was before the entry."""
         return type(self)(self.context.open_book(self.book.state.view), self.context, Effects())
 
-    def _apply_all(self, side: TradeSide, changes: Sequence[Change]) -> None:
+    def _apply_all(self, side: TradeSide, changes: Sequence[Change], added: Sequence[TradeSide] = ()) -> None:
         for one in self.book.list_pair(side):
             one.phase = Phase.AMENDING
         for change in changes:
             self._apply(side, change)
+        self._add_funds(side, added)
+
+    def _add_funds(self, side: TradeSide, added: Sequence[TradeSide]) -> None:
+        """Give the sides of a trade that is being amended the messages of some open sides."""
+        book = self.book
+        # A trade that was only affirmed gains the investor's side. That is new, so the trade keeps its id.
+        if side.counterpart is None and (theirs := [one for one in added if one.role is not side.role]):
+            other = book.open_extra_side(theirs[0].role, theirs[0].terms)
+            other.phase, other.content.was_agreed = side.phase, True
+            book.pair(side, other)
+        for own, piece in product(book.list_pair(side), added):
+            if own.role is piece.role:
+                book.restate(own, own.statements + piece.statements)
+                book.add_responses(own, piece.responses)
+                if sends_singly(book, own):
+                    book.set_quantity(own, sum_funds(own))
 
     def _take_as_equal(
         self, side: TradeSide, messages: list[AdmittedMessage], change: Change, trial: Book
@@ -192,8 +210,10 @@ class ChangeHandler:
                 )
         return None
 
-    def _carry_out(self, side: TradeSide, changes: Sequence[Change], *consent: Source) -> bool:
-        """Apply requests that have consent. Return False if they cancel the trade."""
+    def _carry_out(
+        self, side: TradeSide, changes: Sequence[Change], *consent: Source, added: Sequence[TradeSide] = ()
+    ) -> bool:
+        """Apply requests that have consent, with some open sides. Return False if they cancel the trade."""
         book, before = self.book, read_trade(self.book, self.context, side)
         sides = book.list_pair(side)
         stated = [source for party in sides for source in list_in_force(party)]
@@ -202,7 +222,7 @@ class ChangeHandler:
         overtaken = self._clear_requests(side, changes)
         discard(book.state, *(security_key(party.id) for party in sides))
         old_amounts = {change.by: _read_amounts(before, change.by) for change in changes}
-        self._apply_all(side, changes)
+        self._apply_all(side, changes, added)
 
         # A side with no statement left ends the trade, which answers every message about it.
         if not all(party.headers for party in sides):

@@ -8,8 +8,6 @@ from typing import Final, TypeVar
 from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.calculation.calculation import Calculation
-from canonical.charge_kinds import find_unequal_charges
-from canonical.charges import pair_charges
 from canonical.contracts.matching.v6.acceptance import derive_accepted_parts
 from canonical.contracts.matching.v6.calculation import (
     build_calculated_parts,
@@ -24,13 +22,9 @@ from canonical.contracts.matching.v6.consistency import check_record
 from canonical.contracts.matching.v6.context import REMAINDER
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.fields import (
-    CHARGES,
-    align_places,
     compare_block,
     compare_fields,
-    compare_part,
     derive_status,
-    list_breaks,
 )
 from canonical.contracts.matching.v6.figures import (
     CONDITIONS,
@@ -44,6 +38,7 @@ from canonical.contracts.matching.v6.figures import (
 )
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.order_totals import list_order_sources
+from canonical.contracts.matching.v6.part_comparison import compare_readings, read_part_rules
 from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, flatten, get_either
 from canonical.contracts.matching.v6.record import build_record
 from canonical.contracts.matching.v6.side import TradeSide
@@ -60,9 +55,10 @@ from canonical.result import BlockState, Difference, FundState, Status, TradeSta
 from canonical.rules import Resolution
 from canonical.rules.compared import NUMBERS, TOTAL_FIELDS
 from canonical.source import Source
-from canonical.trade import FundFigures, OrderFormat
+from canonical.trade import OrderFormat
 
 BREAKS: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
+_NONE: Final[tuple[Difference, ...]] = ()
 
 
 @dataclass(slots=True)
@@ -110,7 +106,7 @@ class _Comparer:
         self.broker, self.investor = trade.broker, trade.investor
         self.calculation: Calculation | None = None
         self.calculated: Parts = {}
-        self.formats = OrderFormats(trade)
+        self.formats, self.part_rules = OrderFormats(trade), read_part_rules(trade)
         self.problems: tuple[Problem, ...] = ()
         agreeing, compare = self.rules.agreeing, self.rules.compare
         self.unaffirmable: tuple[Problem, ...] = ()
@@ -180,13 +176,10 @@ class _Comparer:
         if self._is_identical(ours, theirs):
             return _build_state(pair, Status.MATCHED)
         calculated = find_part(self.calculated, ours.account, ours.price) if self.calculated else None
-        figures = calculated.figures.values if calculated is not None else {}
-        broker, investor = self.trade.read_part(ours), self.trade.read_part(theirs)
-        if self.trade.book.has(Feature.LINKED_PLACES):
-            broker, investor = align_places(broker, investor)
-        usable = figures if figures and self._fits_charges(ours.account, broker, investor, figures) else {}
+        figures = calculated.figures if calculated is not None else None
+        broker, investor = self.trade.describe_part(ours), self.trade.describe_part(theirs)
         found = (
-            *compare_part(ours.account, broker, investor, self.rules, usable, charges=self._compare_charges),
+            *compare_readings(self.part_rules, ours.account, broker, investor, figures),
             *self.formats.compare_part(pair),
             *_iter_rejections(pair),
         )
@@ -194,33 +187,12 @@ class _Comparer:
             found = tuple(
                 _mark(one, Role.BROKER) if one.field in (*NUMBERS, "fees") else one for one in found
             )
-        is_confirmed, unaffirmed = theirs.has_amounts or ours.is_affirmed, tuple[Difference, ...]()
+        is_confirmed, unaffirmed = theirs.has_amounts or ours.is_affirmed, _NONE
         if not is_confirmed and self.rules.agreeing.auto_affirm and figures and ours.response is None:
-            unaffirmed = tuple(
-                _mark(one, Role.INVESTOR) for one in self._iter_unaffirmed(ours.account, broker, figures)
-            )
+            breaks = self._iter_unaffirmed(ours.account, broker.values, figures.values)
+            unaffirmed = tuple(_mark(one, Role.INVESTOR) for one in breaks)
             is_confirmed = not unaffirmed and not self.unaffirmable
-        state = _build_state(pair, derive_status(found, is_confirmed=is_confirmed))
-        return state.model_copy(update={"differences": found, "unaffirmed": unaffirmed})
-
-    def _fits_charges(self, account: str, broker: Values, investor: Values, calculated: Values) -> bool:
-        """Return whether the calculated charges match each side's, as they must before they may apply."""
-        if not (self.trade.book.has(Feature.FEE_TOLERANCE) and self.rules.compare.fund.rests_on_calculation):
-            return True
-        return not any(
-            list_breaks(account, sides, CHARGES, self.rules, self._compare_charges)
-            for sides in ((broker, calculated), (calculated, investor))
-        )
-
-    def _compare_charges(self, broker: FundFigures, investor: FundFigures) -> set[str]:
-        """Return the fields in which two parts' charges differ by more than their labels."""
-        paired: set[str] = {one.field for one in pair_charges(broker, investor) if one.broker != one.investor}
-        if not self.trade.book.has(Feature.CHARGE_KINDS):
-            return paired
-        unequal = find_unequal_charges(broker, investor, by_kind=bool(self.rules.compare.fees_by_kind))
-        # An earlier version agreed on differently named taxes, and the vote must not reopen such a trade.
-        is_agreed = any(side.is_locked or side.was_agreed for side in self.trade.sides)
-        return unequal & paired if is_agreed else unequal
+        return _build_state(pair, derive_status(found, is_confirmed=is_confirmed), found, unaffirmed)
 
     def _is_identical(self, ours: Part, theirs: Part) -> bool:
         if ours.statement is None or theirs.statement is None or ours.response or theirs.response:
@@ -242,13 +214,14 @@ class _Comparer:
                 *found,
             )
             sources = tuple(one.source for one in other.side.headers if one.funds)
-        state = _build_state(pair, derive_status(found, is_confirmed=ours is not None and ours.is_affirmed))
-        return state.model_copy(update={"differences": found, "sources": state.sources + sources})
+        status = derive_status(found, is_confirmed=ours is not None and ours.is_affirmed)
+        state = _build_state(pair, status, found)
+        return state.model_copy(update={"sources": state.sources + sources}) if sources else state
 
     def _iter_unaffirmed(self, account: str, broker: Values, calculated: Values) -> Iterator[Difference]:
         """Yield the broker's figures that the rules cannot affirm for the investor."""
         names = without_internals(calculated)
-        yield from list_breaks(account, (broker, calculated), names, self.rules, self._compare_charges)
+        yield from self.part_rules.find_breaks(account, (broker, calculated), names)
         ours, theirs = (one.block["price"] if one.block else None for one in (self.broker, self.investor))
         if ours and theirs and ours != theirs and not self.rules.compare.block.price.compares:
             yield Difference(field="price", broker=ours, investor=theirs)
@@ -292,6 +265,10 @@ class _Comparer:
                 self.investor, theirs, ours
             ):
                 theirs = theirs | {"price": ours["price"]}
+            elif self._is_affirmed_rounding(ours, theirs):
+                # The investor's gross amount is that of its own price.
+                theirs = {name: one for name, one in theirs.items() if name != "gross"}
+                theirs["price"] = ours["price"]
         calculated = format_block(self.calculation.block) if self.calculation else {}
         found = list(compare_block(ours, theirs, self.rules, calculated))
         # Parts may have their own order formats, so the blocks' terms alone do not decide.
@@ -318,6 +295,15 @@ class _Comparer:
         lines = map(self.trade.read_part, flatten(position.parts))
         own = [one for one in lines if one.get("price") == block["price"]]
         return bool(own) and all(fits_derived_price(one, other["price"]) for one in own)
+
+    def _is_affirmed_rounding(self, ours: Values, theirs: Values) -> bool:
+        """Return whether the investor has affirmed all funds, at a price that is its own average rounded."""
+        book, side, parts = self.trade.book, self.trade.sides[0], flatten(self.broker.parts)
+        if not (book.has(Feature.EQUAL_BOOKS) and parts and all(one.is_affirmed for one in parts)):
+            return False
+        confirmed = side.find_fund_price() or {}  # only the confirmations may state the decimals
+        booked = confirmed | ours if confirmed.get("price") == ours["price"] else ours
+        return book.fits_average(side.terms, theirs, booked, side)
 
     def _compare_totals(self) -> Iterator[Difference]:
         """Compare the sums over all funds, which limit how far tolerated differences add up."""
@@ -419,11 +405,18 @@ def _compare_stepped_out(pair: PartPair) -> FundState:
 _STATE: Final = FundState(account=FundAccount(code="-"), status=Status.MATCHED)
 
 
-def _build_state(pair: PartPair, status: Status) -> FundState:
+def _build_state(
+    pair: PartPair,
+    status: Status,
+    differences: tuple[Difference, ...] = (),
+    unaffirmed: tuple[Difference, ...] = (),
+) -> FundState:
     ours, theirs = pair
     fields = {
         "account": account_of(get_either(pair).account),
         "status": status,
+        "differences": differences,
+        "unaffirmed": unaffirmed,
         "sources": (ours.sources if ours else ()) + (theirs.sources if theirs else ()),
         "broker_reference": ours and ours.reference,
         "investor_reference": theirs and theirs.reference,

@@ -8,6 +8,9 @@
 - An amendment without amounts, or a fund's cancellation by a party that states none, reopens the trade,
   unless the rest still matches. With `confirm_by_calculation`, consent to a new price or new terms has the
   amounts calculated again, if neither party has stated any and the quantity stays.
+- `EQUAL_BOOKS`: a consent has the effect of the same message. A lower quantity of one fund is agreed at once.
+  If a request without amounts only drops funds, the broker's consent ends its own lines of those funds, and
+  the others stay affirmed. A party keeps the venue and listing market that only it states.
 - Each party keeps its own conditions and chains. A condition ends once no party states it any more.
 - An amended single confirmation changes the block's quantity and average price with it. It moves only its own
   settlement date, the one exception to the block's dates. A notice or report of the whole block moves all,
@@ -22,12 +25,13 @@
   and MT515s that came before the allocation.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import fields
 from datetime import date
 from decimal import Decimal
+from typing import Final
 
-from canonical.amounts import Price
+from canonical.amounts import Price, plain
 from canonical.contracts.matching.v6.acceptance import is_left_to_acceptance, keep_reports
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
@@ -41,10 +45,10 @@ from canonical.contracts.matching.v6.links import ORDER_LINKS
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.order_totals import awaits_total
 from canonical.contracts.matching.v6.pairing import name_securities
-from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
+from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
 from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
-from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.side import TradeSide, resize_block
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, collect_accounts
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
@@ -63,6 +67,8 @@ from canonical.rules.compared import SETTLEMENT_FIELDS
 from canonical.source import Source
 from canonical.trade import BlockFigures, BondTerms, Terms
 
+_MARKETS: Final = ("venue", "listing_market")
+
 
 def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set[str]) -> None:
     """Bind the consenting party to the requester's position, if that has amounts for the whole trade.
@@ -78,7 +84,9 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
         return  # the order's report says nothing of this block alone, so the trade reopens
     is_calculated = is_left_to_calculation(trade)
     if not theirs.has_amounts:
-        if is_calculated and ours.side is not None:
+        if ours.side is not None and _only_drops_funds(trade, change, changed):
+            _accept_dropped(trade, ours.side, theirs.side, consent)
+        elif is_calculated and ours.side is not None:
             _accept_block(book, ours.side, theirs.side, consent)
         return
     block = theirs.side.block
@@ -91,23 +99,54 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     if consent_by_calculation(read_trade(book, trade.context, own), own, is_adoption=is_adoption(change)):
         return
     before = read_funds(trade, own.role)
-    _state_consent(trade, own, theirs.side, block, consent)
+    _state_consent(trade, own, theirs.side, block, consent, _list_requested(trade, theirs.side))
     after = read_funds(read_trade(book, trade.context, own), own.role)
     mark_outdated(own, changed & collect_changed(before, after))
 
 
+def _only_drops_funds(trade: Trade, change: Change, changed: set[str]) -> bool:
+    """Return whether an investor's request leaves some confirmed funds as they are, and ends the others."""
+    if not trade.book.has(Feature.EQUAL_BOOKS) or change.by is not Role.INVESTOR:
+        return False
+    confirmed, allocated = trade.broker.parts.keys(), trade.investor.parts.keys()
+    return bool(allocated) and allocated < confirmed and changed == confirmed - allocated
+
+
+def _accept_dropped(trade: Trade, broker: TradeSide, investor: TradeSide, consent: Source) -> None:
+    """Let the broker's consent keep its own lines of the funds that are still allocated."""
+    assert investor.block is not None, "an allocation has a block"
+    confirmed, allocated = derive_parts(broker.statements, broker.responses), investor.accounts
+    parts = {account: own for account, own in confirmed.items() if account in allocated}
+    kept, quantity = flatten(parts), sum_funds(investor)
+    block = resize_block(trade.broker.block or imply_block(parts, quantity, investor.block), plain(quantity))
+    _state_consent(trade, broker, broker, block, consent, kept)
+    # The investor's affirmations now answer the consent, whose lines have the same figures.
+    for number, response in enumerate(one.response for one in kept):
+        if response is not None:
+            trade.book.register.reinstate(response.source)
+            moved = response.model_copy(update={"answers": consent, "lines": (number,)})
+            trade.book.add_responses(broker, [moved])
+
+
+def _list_requested(trade: Trade, requester: TradeSide) -> list[Part]:
+    """List the requester's parts. The investor keeps the stepped-out ones that a broker does not state."""
+    parts = flatten(derive_parts(requester.statements))
+    if requester.role is Role.BROKER:
+        parts += (other for stated_by_broker, other in trade.stepped_out if other and not stated_by_broker)
+    return parts
+
+
 def _state_consent(
-    trade: Trade, own: TradeSide, requester: TradeSide, block: Values | None, consent: Source
+    trade: Trade,
+    own: TradeSide,
+    requester: TradeSide,
+    block: Values | None,
+    consent: Source,
+    parts: Sequence[Part],
 ) -> None:
-    """Replace a party's statements by one that has the requester's funds."""
+    """Replace a party's statements by one that has some parts, and the requester's terms."""
     book, ours = trade.book, trade.broker if own.role is Role.BROKER else trade.investor
     details, terms = digest_details(trade, own.role), _accept_terms(book, own, requester)
-    parts = flatten(derive_parts(requester.statements))
-    parts += (
-        other
-        for stated_by_broker, other in trade.stepped_out
-        if other and not stated_by_broker and ours is trade.investor
-    )
     formats = OrderFormats(trade)
     if formats.is_used:  # each line has its own
         terms = terms.model_copy(update={"order_format": None})
@@ -142,6 +181,8 @@ def _accept_links(own: TradeSide, requester: TradeSide) -> tuple[str, ...]:
 
 def _awaits_funds(trade: Trade, requester: TradeSide, change: Change) -> bool:
     """Return whether an investor has reduced only some of its messages, so that other funds may follow."""
+    if trade.book.has(Feature.EQUAL_BOOKS):  # the broker's equal message would not wait either
+        return False
     is_partial = any(not _is_part_of(one, change) for one in requester.sources)
     return (
         change.by is Role.INVESTOR
@@ -161,8 +202,12 @@ def _accept_terms(book: Book, own: TradeSide, requester: TradeSide) -> Terms:
     known = next(reversed(list_stated_securities(own)), None)
     terms = read_booked_terms(book, requester, own)
     terms = terms.model_copy(update={"matching_model": model, "security_terms": known})
-    stated = (one.terms for one in (*requester.stored.statements, *requester.headers))
+    stated = [one.terms for one in (*requester.stored.statements, *requester.headers)]
     ours, theirs = name_securities(own.terms.instrument, terms.instrument)
+    # The party's own equal message would repeat the markets that the requester has never stated.
+    if ours == theirs and book.has(Feature.EQUAL_BOOKS):
+        unstated = (name for name in _MARKETS if not any(getattr(one, name) for one in stated))
+        terms = terms.model_copy(update={name: getattr(own.terms, name) for name in unstated})
     if ours != theirs or any(one.bond or one.per_piece for one in stated):
         return terms
     bond = get_stated_bond(own)

@@ -22,12 +22,15 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.context import Context, find_market
 from canonical.contracts.matching.v6.disclosure import update_disclosure
 from canonical.contracts.matching.v6.drafts import DraftHandler
+from canonical.contracts.matching.v6.earlier.drafts import LikenessHandler
 from canonical.contracts.matching.v6.earlier.orders import retire_booked_reports
 from canonical.contracts.matching.v6.earlier.requests import RequestHandler
 from canonical.contracts.matching.v6.earlier.single_funds import merge_by_funds
 from canonical.contracts.matching.v6.effects import Effects
+from canonical.contracts.matching.v6.equal_books import EqualBooksHandler
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.lapses import lapse_after_pairing
+from canonical.contracts.matching.v6.lapses import lapse_after_pairing, restore_affirmations
+from canonical.contracts.matching.v6.late_allocations import rejoin_allocations
 from canonical.contracts.matching.v6.lines import pair_by_lines
 from canonical.contracts.matching.v6.needless import drop_ended_citations, renew_replacements
 from canonical.contracts.matching.v6.order_changes import apply_order_totals, change_order
@@ -132,6 +135,8 @@ def _match_touched(book: Book, context: Context, effects: Effects) -> list[Resul
         merge_by_funds(book)
     merge_by_quantity(book)
     merge_by_order(book)
+    restore_affirmations(book)
+    rejoin_allocations(book, context)
     join_affirmed(book, context, effects)
     if book.has(Feature.ORDER_TOTALS):
         apply_order_totals(book, context, effects)
@@ -152,7 +157,9 @@ def _match_touched(book: Book, context: Context, effects: Effects) -> list[Resul
 
 
 def _open_handler(book: Book, context: Context, effects: Effects) -> DraftHandler | RequestHandler:
-    return (DraftHandler if book.has(Feature.DRAFTS) else RequestHandler)(book, context, effects)
+    if book.has(Feature.EQUAL_BOOKS):
+        return EqualBooksHandler(book, context, effects)
+    return (LikenessHandler if book.has(Feature.DRAFTS) else RequestHandler)(book, context, effects)
 
 
 def _file_request(

@@ -3,12 +3,14 @@
 Both drafts are stored as one list of `Request`s. An index lists the trades of a deal that have any.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import product
 
 from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.lifecycle import Phase
+from canonical.contracts.matching.v6.links import is_other_order, list_shared_kinds
 from canonical.contracts.matching.v6.pending import (
     Request,
     Requests,
@@ -18,7 +20,7 @@ from canonical.contracts.matching.v6.pending import (
 )
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import find_fund
-from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.statement import Statement, collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import (
     LISTED_MAX,
     Change,
@@ -32,6 +34,9 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.message import Cancellation, Message, Role
 from canonical.result import DraftDifference
 from canonical.trade import Terms
+
+Parts = set[tuple[str, str, str | None]]
+"""Account, quantity and price of some lines."""
 
 
 def load_drafts(book: Book, side: TradeSide) -> list[Request]:
@@ -89,6 +94,23 @@ def select_current(draft: Sequence[Request]) -> list[Request]:
     return [one for one in draft if not all(each.reference in withdrawn for each in one.change.messages)]
 
 
+def list_stated(draft: Sequence[Request]) -> Iterator[Statement]:
+    """Yield the statements of a draft that are still current."""
+    for change in (one.change for one in select_current(draft)):
+        for message, source in zip(change.messages, list_sources(change), strict=True):
+            if isinstance(message, StatementMessage):
+                yield read_statement(message, source)
+
+
+def collect_parts(statements: Iterable[Statement]) -> Parts:
+    """Return the parts of some statements. A line without a price has that of its block."""
+    return {
+        (line.account, line.figures.quantity, ((one.header.block or {}) | line.figures.values).get("price"))
+        for one in statements
+        for line in one.lines.values()
+    }
+
+
 def follow_replacements(draft: Sequence[Request], change: Change) -> Change:
     """Let a request that names a message which the draft has replaced name the latest replacement."""
     latest = dict[str, str]()
@@ -123,6 +145,29 @@ def list_changing(book: Book, terms: Terms) -> list[TradeSide]:
     """List a side of each trade of a deal that has a draft, in the order of their first requests."""
     sides = map(book.find, _read_index(book, _build_key(book, terms)))
     return [one for one in sides if one is not None and one.phase is Phase.CHANGE_REQUESTED]
+
+
+def names_changing_order(book: Book, side: TradeSide) -> bool:
+    """Return whether a side shares a link with a trade of its deal that has a draft."""
+    changing = (one for other in list_changing(book, side.terms) for one in book.list_pair(other))
+    return any(list_shared_kinds(side.names, one.names) for one in changing)
+
+
+def find_awaited_cancellation(book: Book, side: TradeSide) -> str | None:
+    """Find another trade of the deal that a side may rebook, since a fund or price of it is being cancelled.
+
+    This is only a warning, for a firm that instructs from its answers. So likeness is enough.
+    """
+    own = book.list_pair(side)
+    for other in (one for one in list_changing(book, side.terms) if one not in own):
+        pair = book.list_pair(other)
+        if any(is_other_order(ours.names, theirs.names) for ours, theirs in product(own, pair)):
+            continue
+        old, new = (collect_parts(each for one in both for each in one.statements) for both in (pair, own))
+        is_similar = any(not {one[n] for one in old}.isdisjoint(one[n] for one in new) for n in (0, 2))
+        if is_similar and any(only_cancels(one.change) for one in list_requests(book, other)):
+            return book.get_trade_id(other)
+    return None
 
 
 def unlist_changing(book: Book, side: TradeSide) -> None:

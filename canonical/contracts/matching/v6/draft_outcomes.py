@@ -8,17 +8,15 @@ Both drafts and their acceptances are applied to a copy. The first case that fit
    cancellation. They take effect without a revision or a consent.
 4. They give `MAGR`, and both firms have stated or accepted each changed fund. That is one revision, under the
    same trade id.
-5. They do so together with one firm's unpaired single funds, which the other's draft has. Those join the
-   revision.
-6. A cancellation of the trade is accepted, and no later statement evidently rebooks it. The trade is
-   cancelled, and both firms' new statements become an open trade.
-7. One side is withdrawn, and the other draft equals an open trade of the withdrawing firm. The result is as
-   in case 6.
-8. A firm accepts the other's draft after sending its own, by a person or by affirming all its funds. That
-   consent overrules its own draft.
-9. Otherwise the trade is `CREQ`. With two drafts, the result lists their differences.
+5. They do so together with some open sides, which the version's handler finds. Those join the revision.
+6. A cancellation of the trade is accepted, and no later statement evidently rebooks it, or both firms have
+   stated that as new. The trade is cancelled, and both firms' new statements become an open trade.
+7. A firm accepts the other's draft after sending its own, by a person or by affirming all its funds. That
+   consent overrules its own draft. With `EQUAL_BOOKS`, both take effect if each has consent, and one only
+   cancels funds.
+8. Otherwise the trade is `CREQ`. With two drafts, the result lists their differences.
 
-A statement "evidently rebooks" a trade if it has one of its links, its quantity, or a fund with its quantity.
+A statement of a draft "evidently rebooks" if it has a link of the trade, its quantity, or a fund's.
 Affirming it also accepts the cancellation before it. A broker's acceptance of a new allocation never does,
 because most brokers accept before they check the amounts.
 """
@@ -29,24 +27,23 @@ from dataclasses import dataclass, field, replace
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, RejectedError, StatementMessage
 from canonical.contracts.matching.v6.changes import is_emptied
+from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.consent import list_in_force
 from canonical.contracts.matching.v6.disclosure import note_copied
 from canonical.contracts.matching.v6.draft import (
     collect_cancelled,
+    collect_parts,
     is_statement,
+    list_stated,
     load_drafts,
     only_cancels,
     select_current,
     select_draft,
     store_drafts,
 )
-from canonical.contracts.matching.v6.draft_claims import (
-    collect_parts,
-    has_open_side,
-    list_added_funds,
-    list_stated,
-)
+from canonical.contracts.matching.v6.draft_proofs import is_stated_anew
 from canonical.contracts.matching.v6.draft_trial import DraftTrial, TrialOutcome, Verdict
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.implied_consent import list_implied
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.links import list_shared_kinds
@@ -88,13 +85,12 @@ class DraftOutcomes(DraftTrial):
             self.book.advance(side, Event.DECLINE)
             return
         is_alone = len({one.change.by for one in requests}) == 1
-        if is_alone and (joined := self._swap_twin(side, requests)):
-            requests, found = joined
-        elif is_alone and (consent := self._find_consent(side, requests)):
+        if is_alone and self._join_twin(side, requests):
+            return
+        if is_alone and (consent := self._find_consent(side, requests)):
             self._accept(side, requests, drafts.consent or consent)
             return
-        else:
-            found = self.judge(side, requests)
+        found = self.judge(side, requests)
         if found.verdict is Verdict.CANCELLED:
             self._cancel(side, requests, ())
         elif found.verdict is Verdict.UNCHANGED:
@@ -104,43 +100,41 @@ class DraftOutcomes(DraftTrial):
             self._agree(side, requests, ())
         elif added := self._find_completion(side, requests, found):
             self._agree(side, requests, added)
-        elif (kept := self._select_rebooked(drafts, requests, found)) is not None:
+        elif (kept := self._select_rebooked(drafts, requests)) is not None:
             self._cancel(side, requests, kept)
-        elif is_alone or not self._prefer_accepted(drafts, requests):
+        elif is_alone or not (self._accept_both(side, requests) or self._prefer_accepted(drafts, requests)):
             self._wait(drafts, requests, found)
 
     def _find_completion(
         self, side: TradeSide, requests: Sequence[Request], found: TrialOutcome
     ) -> list[TradeSide]:
-        """List the open sides with whose funds some pending drafts agree; none if they still would not."""
-        added = list_added_funds(self.book, found.sides)
-        return added if added and self.judge(side, requests, added=added).verdict is Verdict.AGREED else []
+        """List the open sides with which some pending drafts agree; none if they still would not."""
+        raise NotImplementedError
 
     def _agree(self, side: TradeSide, requests: Sequence[Request], added: Sequence[TradeSide]) -> None:
         """Make one revision of both drafts, and of the open sides that complete them."""
-        book = self.book
-        self._carry_out(side, [one.change for one in requests])
-        self._add_funds(side, added)
-        for piece in added:
-            self.effects.amendments[book.get_trade_id(side)] |= piece.accounts
-            book.move_mentions(piece, book.find_by_role(side, piece.role) or side, piece.mentions)
-            book.remove(piece)
-        self._join_drafts(side, requests)
+        raise NotImplementedError
 
-    def _swap_twin(
-        self, side: TradeSide, draft: Sequence[Request]
-    ) -> tuple[list[Request], TrialOutcome] | None:
-        """Take over the counterparty's draft of an equal trade, if the two drafts agree."""
+    def _join_twin(self, side: TradeSide, draft: Sequence[Request]) -> bool:
+        """End a draft with the counterparty's draft of an equal trade. Return False if no such two agree."""
         book = self.book
         for own, twin in iter_twins(book, side, COUNTERPARTY[draft[0].change.by]):
             requests = sorted((*draft, *load_drafts(book, twin)), key=lambda one: one.change.position)
-            found = self.judge(side, requests, (own, twin))
-            if found.verdict in (Verdict.AGREED, Verdict.CANCELLED):
-                store_drafts(book, twin, ())
-                book.advance(twin, Event.DECLINE)
-                swap_sides(book, own, twin)
-                return requests, found
-        return None
+            found, added = self.judge(side, requests, (own, twin)), list[TradeSide]()
+            if found.verdict is Verdict.PENDING and book.has(Feature.EQUAL_BOOKS):
+                added = self._find_completion(side, requests, replace(found, twins=(own, twin)))
+            if not added and found.verdict not in (Verdict.AGREED, Verdict.CANCELLED):
+                continue
+            store_drafts(book, side, ())
+            store_drafts(book, twin, ())
+            book.advance(twin, Event.DECLINE)
+            swap_sides(book, own, twin)
+            if found.verdict is Verdict.CANCELLED:
+                self._cancel(side, requests, ())
+            else:
+                self._agree(side, requests, added)
+            return True
+        return False
 
     def _drop_ended(self, drafts: Drafts) -> list[Request]:
         """End the refused and withdrawn requests, with those that depend on them. Return the others."""
@@ -259,29 +253,36 @@ class DraftOutcomes(DraftTrial):
         has_block = any(one.get_figure("quantity") in blocks for one in pair)
         return bool(stated) and (is_linked or has_block or not stated.isdisjoint(agreed))
 
-    def _select_rebooked(
-        self, drafts: Drafts, requests: Sequence[Request], found: TrialOutcome
-    ) -> list[Request] | None:
+    def _select_rebooked(self, drafts: Drafts, requests: Sequence[Request]) -> list[Request] | None:
         """If both firms have given up the agreed trade, select the requests that outlive it; else None."""
         side = drafts.side
         if drafts.consent is not None:
             draft = select_draft(requests, COUNTERPARTY[drafts.consent.author])
             if (position := self._find_accepted_cancellation(side, draft)) is not None:
                 return [one for one in requests if one not in draft or one.change.position > position]
-        # One firm has sent its new trade before its cancellation, and the other's draft equals that trade.
-        for emptied, other in (found.sides, found.sides[::-1]) if len(found.sides) > 1 else ():
-            is_all_new = {one.source for one in other.statements if one.lines}.isdisjoint(
-                self.book.get(other.id).sources
-            )
-            if not emptied.lines and is_all_new and select_draft(requests, emptied.role):
-                if has_open_side(self.book, side, emptied.role, other.statements):
-                    return list(requests)
+        return self._select_restated(side, requests) if self.book.has(Feature.EQUAL_BOOKS) else None
+
+    def _select_restated(self, side: TradeSide, requests: Sequence[Request]) -> list[Request] | None:
+        """Select the requests that outlive an accepted cancellation, if both firms have rebooked alike."""
+        for role in Role:
+            draft, answer = select_draft(requests, role), select_draft(requests, COUNTERPARTY[role])
+            # A firm that withdraws its own messages is amending the trade.
+            if any(list_withdrawn(one.change.messages) for one in answer):
+                continue
+            if (position := self._find_accepted_cancellation(side, draft, is_answered=True)) is None:
+                continue
+            later = [one for one in draft if one.change.position > position]
+            if is_stated_anew(self.book, side, later, answer):
+                return [one for one in requests if one in later or one in answer]
         return None
 
-    def _find_accepted_cancellation(self, side: TradeSide, draft: Sequence[Request]) -> int | None:
+    def _find_accepted_cancellation(
+        self, side: TradeSide, draft: Sequence[Request], *, is_answered: bool = False
+    ) -> int | None:
         """Return the position of the accepted cancellation with which a draft leaves nothing of the trade.
 
         One that the draft evidently rebooks is half an amendment, and waits for the answer to the other half.
+        is_answered: the counterparty has answered that half by stating the same as new.
         """
         current = select_current(draft)
         accepted = [one for one in current if one.consent and only_cancels(one.change)]
@@ -289,13 +290,46 @@ class DraftOutcomes(DraftTrial):
             return None
         position = accepted[-1].change.position
         later = [one for one in current if one.change.position > position]
-        if self._restates(side, later):
+        if self._restates(side, later) and not is_answered:
             return None
         changes = [one.change for one in draft if one in accepted or one not in current]
         with suppress(RejectedError):  # they may depend on a request that is not accepted
             trial = self._try_out(side, [one for one in changes if one.position <= position])
             return position if is_emptied(trial, side, draft[0].change.by) else None
         return None
+
+    def _accept_both(self, side: TradeSide, requests: Sequence[Request]) -> bool:
+        """Carry out two accepted drafts in turn, if the second only cancels funds. Return False if not.
+
+        Two drafts that both state figures contradict each other, whatever their consents say.
+        """
+        if not self.book.has(Feature.EQUAL_BOOKS):
+            return False
+        drafts = [select_draft(requests, role) for role in Role]
+        drafts.sort(key=lambda draft: all(only_cancels(one.change) for one in draft))
+        steps = [(draft, consent) for draft in drafts if (consent := self._find_consent(side, draft))]
+        if len(steps) < len(drafts) or not all(only_cancels(one.change) for one in drafts[-1]):
+            return False
+        trial = self._copy()
+        try:
+            fits = trial._accept_in_turn(trial.book.get(side.id), steps)
+        except RejectedError:  # the first draft has ended what the second cancels
+            return False
+        return fits and self._accept_in_turn(side, steps)
+
+    def _accept_in_turn(self, side: TradeSide, steps: Sequence[tuple[list[Request], Source]]) -> bool:
+        """Carry out some drafts with their consents. Return whether a trade is left, and matches."""
+        book, amended = self.book, set[str]()
+        for draft, consent in steps:
+            for one in book.list_pair(side):
+                one.phase = Phase.CHANGE_REQUESTED
+            store_drafts(book, side, ())
+            self._accept(side, draft, consent)
+            if side.phase is not Phase.AMENDING:
+                return False
+            amended |= self.effects.amendments[book.get_trade_id(side)]
+        self.effects.amendments[book.get_trade_id(side)] = amended
+        return compare_trade(read_trade(book, self.context, side)).record is not None
 
     def _prefer_accepted(self, drafts: Drafts, requests: Sequence[Request]) -> bool:
         """Let a firm's consent to the counterparty's whole draft overrule its own. Return False if not.

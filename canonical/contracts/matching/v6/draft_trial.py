@@ -1,6 +1,6 @@
 """Applies the drafts of a trade, and judges on a copy what they would make of it (`DRAFTS`)."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from itertools import product
@@ -11,17 +11,18 @@ from canonical.contracts.matching.v6.changes import ChangeHandler
 from canonical.contracts.matching.v6.comparison import Comparison, compare_trade
 from canonical.contracts.matching.v6.consent import follow_amendment, is_adoption
 from canonical.contracts.matching.v6.draft import is_statement, only_cancels, select_draft
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import CONDITIONS, format_line
 from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.needless import drop_ended_references, list_ended
-from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_funds
+from canonical.contracts.matching.v6.parts import derive_parts, flatten
 from canonical.contracts.matching.v6.pending import Request, list_sources, list_withdrawn, merge_changes
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Processor
 from canonical.contracts.matching.v6.repetition import drop_from_reports, is_reported
-from canonical.contracts.matching.v6.restatement import digest_details
+from canonical.contracts.matching.v6.restatement import Funds, collect_changed, digest_details, read_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import follow_funds
-from canonical.contracts.matching.v6.single_funds import sends_singly, total_broker_blocks
+from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import Change, Response, account_key
 from canonical.contracts.matching.v6.trade import Position, Trade, read_trade
@@ -43,20 +44,44 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, slots=True)
 class TrialOutcome:
-    """A verdict. sides: the trade's copies with the drafts applied. differences: those between them."""
+    """A verdict. sides: the trade's copies with the drafts applied. differences: those between them.
+
+    twins: two sides that have changed places first, where the caller has to know.
+    """
 
     verdict: Verdict
     sides: tuple[TradeSide, ...] = ()
     differences: tuple[DraftDifference, ...] = ()
+    twins: tuple[TradeSide, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class _Baseline:
-    """A trade before its drafts. Applying them changes its sides, so record and details are read first."""
+    """A trade before its drafts. Applying them changes its sides, so record and details are read first.
+
+    unstated: the funds that a firm has only consented to. kept_details: the details without those.
+    funds: each firm's figures, if any fund is unstated.
+    """
 
     trade: Trade
     record: AgreedTrade | None
     details: list[object]
+    unstated: set[tuple[Role, str]]
+    kept_details: list[object]
+    funds: dict[Role, Funds]
+
+    def keeps_figures(self, after: Trade, changed: set[str]) -> bool:
+        """Return whether some changed funds are unstated ones that only gain a figure, such as the gross."""
+        if not changed <= {account for _, account in self.unstated}:
+            return False
+        funds = self.funds.items() if changed else ()
+        return not any(collect_changed(old, read_funds(after, role)) for role, old in funds)
+
+    def lacks_only_first_details(self, after: Trade) -> bool:
+        """Return whether the drafts bring details for unstated funds, and change no others."""
+        if not self.unstated or self.details == _list_details(after):
+            return False
+        return self.kept_details == _list_details(after, self.unstated)
 
 
 class DraftTrial(ChangeHandler):
@@ -80,12 +105,14 @@ class DraftTrial(ChangeHandler):
         if twins and not trial._swap_if_equal(*(trial.book.get(twin.id) for twin in twins)):
             return TrialOutcome(Verdict.PENDING)
         before, sides = read_trade(trial.book, self.context, copy), trial.book.list_pair(copy)
-        baseline = _Baseline(before, compare_trade(before).record, _list_details(before))
+        # In matching/8, open sides only add funds to sides that the drafts have left standing.
+        joined, late = (added, ()) if self.book.has(Feature.EQUAL_BOOKS) else ((), added)
+        baseline = _read_baseline(before)
 
         try:
             for other, pending in beside:
                 trial._apply_all(trial.book.get(other.id), [request.change for request in pending])
-            trial._apply_all(copy, changes)
+            trial._apply_all(copy, changes, joined)
         except RejectedError:  # each draft applies alone, but an adoption may not fit the other
             return TrialOutcome(Verdict.PENDING)
         # Without one of the sides, or without any fund, nothing is left to compare.
@@ -94,7 +121,7 @@ class DraftTrial(ChangeHandler):
 
         total_broker_blocks(trial.book, ())
         follow_funds(before, changes)
-        trial._add_funds(copy, added)
+        trial._add_funds(copy, late)
         trial._join_drafts(copy, requests)
         after = read_trade(trial.book, self.context, copy)
         comparison = compare_trade(after)
@@ -126,8 +153,11 @@ class DraftTrial(ChangeHandler):
             return Verdict.UNCHANGED
 
         # The sides may match only by a tolerance, which is no consent.
-        if not all(_agrees(role, requests, before, after, new, changed) for role in Role):
-            return Verdict.PENDING
+        for role in Role:
+            if not _get_position(after, role).parts and any(piece.role is role for piece in added):
+                continue  # it speaks only of the block, and has stated that anew
+            if not _agrees(role, requests, before, after, new, self._drop_stated(role, changed, added)):
+                return Verdict.PENDING
         # Both firms have taken part in the change.
         authors = {request.change.by for request in requests} | {piece.role for piece in added}
         if len(authors) > 1 or any(request.consent for request in requests):
@@ -136,17 +166,18 @@ class DraftTrial(ChangeHandler):
         # settlement details, since the counterparty instructs with them.
         if changed and baseline.details == _list_details(after):
             return Verdict.AGREED
+        # It has consented to a new fund, and now says the same itself, with its first details for that fund.
+        asks_more = _asks_for_amounts(before, after, new) or _ends_with_cancellation(requests)
+        is_echo = not asks_more and baseline.keeps_figures(after, changed)
+        if is_echo and baseline.lacks_only_first_details(after):
+            return Verdict.AGREED
         return Verdict.PENDING
 
-    def _add_funds(self, side: TradeSide, added: Sequence[TradeSide]) -> None:
-        """Give the sides of a trade that is being amended the messages of some open sides."""
-        book = self.book
-        for own, piece in product(book.list_pair(side), added):
-            if own.role is piece.role:
-                book.restate(own, own.statements + piece.statements)
-                book.add_responses(own, piece.responses)
-                if sends_singly(book, own):
-                    book.set_quantity(own, sum_funds(own))
+    def _drop_stated(self, role: Role, changed: set[str], added: Sequence[TradeSide]) -> set[str]:
+        """Return the changed funds without those that a firm has stated in the open sides which join."""
+        if not self.book.has(Feature.EQUAL_BOOKS):
+            return changed
+        return changed.difference(*(piece.accounts for piece in added if piece.role is role))
 
     def _swap_if_equal(self, one: TradeSide, other: TradeSide) -> bool:
         """Exchange two sides. Return whether both trades had one record, and still have it."""
@@ -191,12 +222,12 @@ class DraftTrial(ChangeHandler):
         ]
         self.book.add_responses(side, responses)
 
-    def _apply_all(self, side: TradeSide, changes: Sequence[Change]) -> None:
+    def _apply_all(self, side: TradeSide, changes: Sequence[Change], added: Sequence[TradeSide] = ()) -> None:
         """Apply requests. An investor that only allocates anew still affirms the broker's unchanged lines."""
         broker = self.book.find_by_role(side, Role.BROKER)
         investor = self.book.find_by_role(side, Role.INVESTOR)
         affirmations = _list_affirmations(broker, investor) if broker and investor else []
-        super()._apply_all(side, changes)
+        super()._apply_all(side, changes, added)
         if broker is None or investor is None or not investor.lines:
             return
         # An affirmation that the investor has itself cancelled or replaced does not return.
@@ -304,13 +335,33 @@ def _list_differences(found: Comparison) -> tuple[DraftDifference, ...]:
     )
 
 
-def _list_details(trade: Trade) -> list[object]:
+def _read_baseline(trade: Trade) -> _Baseline:
+    details, unstated = _list_details(trade), _collect_unstated(trade)
+    kept = _list_details(trade, unstated) if unstated else details
+    funds = {role: read_funds(trade, role) for role in Role if unstated}
+    return _Baseline(trade, compare_trade(trade).record, details, unstated, kept, funds)
+
+
+def _collect_unstated(trade: Trade) -> set[tuple[Role, str]]:
+    """Return the funds that a firm has only by its consent, and so has stated no details for."""
+    if not trade.book.has(Feature.EQUAL_BOOKS):
+        return set()
+    consenting = (side for side in trade.sides if side.superseded is not None)
+    return {
+        (side.role, account)
+        for side in consenting
+        for account in side.accounts - digest_details(trade, side.role).keys()
+    }
+
+
+def _list_details(trade: Trade, without: Container[tuple[Role, str]] = ()) -> list[object]:
     """List each firm's own settlement details and conditions, which its instructions carry."""
     details: list[object] = [trade.notice_details]
     for role in Role:
         parts = flatten(_get_position(trade, role).parts) if trade.states(CONDITIONS) else []
         conditions = {(one.account, trade.read_part(one).get(CONDITIONS)) for one in parts}
-        details += (digest_details(trade, role), {one for one in conditions if one[1]})
+        for stated in (digest_details(trade, role).items(), conditions):
+            details.append({one for one in stated if one[1] and (role, one[0]) not in without})
     return details
 
 

@@ -4,8 +4,8 @@ The sides stay as they were agreed. Each firm's requests are its `draft`. After 
 `_decide` applies the first rule that fits. No request is rejected for what the counterparty has pending.
 
 A draft has up to 400 requests. A message joins it if it replaces or cancels a message of the trade or of the
-draft. Citing a message that the draft has replaced means the latest replacement. For new messages, see
-`draft_claims`.
+draft. Citing a message that the draft has replaced means the latest replacement. Each version's handler
+decides which new messages join it.
 
 - A refusal ends the request, the earlier ones that it replaces, and the later ones that rebook its funds. A
   new statement that has other funds, or does not evidently rebook, becomes an open trade.
@@ -28,27 +28,18 @@ from canonical.contracts.matching.v6.admission import (
     is_acceptance,
     reject,
 )
-from canonical.contracts.matching.v6.attribution import find_claim
 from canonical.contracts.matching.v6.draft import (
     follow_replacements,
-    list_changing,
     load_drafts,
     only_cancels,
     select_current,
     select_draft,
     store_drafts,
 )
-from canonical.contracts.matching.v6.draft_claims import (
-    DraftTarget,
-    collect_parts,
-    find_joined,
-    has_open_side,
-    list_stated,
-)
+from canonical.contracts.matching.v6.draft_gaps import DraftTarget
 from canonical.contracts.matching.v6.draft_outcomes import DraftOutcomes, Drafts
 from canonical.contracts.matching.v6.draft_trial import Verdict
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
-from canonical.contracts.matching.v6.links import is_other_order
 from canonical.contracts.matching.v6.needless import find_needless
 from canonical.contracts.matching.v6.order_totals import find_share
 from canonical.contracts.matching.v6.pending import (
@@ -61,7 +52,7 @@ from canonical.contracts.matching.v6.pending import (
 )
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement, read_statement
-from canonical.contracts.matching.v6.storage import Change, group_links
+from canonical.contracts.matching.v6.storage import Change
 from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, ChangeResponse, Message, Role, TrustBankAffirmation
 from canonical.problems import Rule
@@ -90,33 +81,8 @@ class DraftHandler(DraftOutcomes):
         return joined is not None
 
     def _find_joined(self, messages: list[AdmittedMessage], new: Statement) -> DraftTarget | None:
-        if (joined := find_joined(self.book, new, self._try_out)) is not None:
-            return joined
-        if (claim := find_claim(self.book, messages)) is not None:
-            return DraftTarget(claim.side, claim.replaces)
-        self._release_equal(new)
-        return None
-
-    def _release_equal(self, new: Statement) -> None:
-        """Take new statements out of the counterparty's draft, which a further trade of this firm equals."""
-        author, parts = new.source.author, collect_parts([new])
-        for side in list_changing(self.book, new.header.terms):
-            draft = select_current(select_draft(list_requests(self.book, side), COUNTERPARTY[author]))
-            if any(
-                is_other_order(group_links(new.header.links), one.names) for one in self.book.list_pair(side)
-            ):
-                continue
-            if equal := [
-                one.change
-                for one in draft
-                if not list_withdrawn(one.change.messages) and parts & collect_parts(list_stated([one]))
-            ]:
-                if has_open_side(self.book, side, COUNTERPARTY[author], [new]):
-                    return  # the counterparty has stated the further trade too
-                drafts = self._load(side)
-                self._release([one for one in drafts.requests if one.change in equal])
-                drafts.requests = [one for one in drafts.requests if one.change not in equal]
-                return
+        """Find the draft that an entry joins, although it withdraws nothing. new: its last statement."""
+        raise NotImplementedError
 
     def _find_pending(self, role: Role, messages: Sequence[Message]) -> TradeSide | None:
         """Find the trade with a request that an entry replaces or cancels, unless it only withdraws it."""
@@ -226,9 +192,6 @@ class DraftHandler(DraftOutcomes):
 
     def finish(self) -> None:
         """Decide each trade whose drafts the entry has changed."""
-        for side in self.book.list_touched():
-            if side.counterpart is None and not side.is_locked and side.stored.statements and side.responses:
-                self._load_completed(side)
         for drafts in self.touched.values():
             if drafts.side.phase is Phase.CHANGE_REQUESTED and not self._agree_order(drafts.side):
                 self.decide(drafts)
@@ -265,16 +228,6 @@ class DraftHandler(DraftOutcomes):
                 and not (drafts.refused or drafts.withdrawn)
             ):
                 yield holder, drafts.requests
-
-    def _load_completed(self, affirmed: TradeSide) -> None:
-        """Load the drafts that lacked only the affirmation of an open side's funds."""
-        parts = collect_parts(affirmed.statements)
-        for side in list_changing(self.book, affirmed.terms):
-            requests = list_requests(self.book, side)
-            if parts <= collect_parts(list_stated(select_draft(requests, COUNTERPARTY[affirmed.role]))):
-                if affirmed in self._find_completion(side, requests, self.judge(side, requests)):
-                    self._load(side)
-                return
 
 
 def _cancels_more(message: Message) -> bool:

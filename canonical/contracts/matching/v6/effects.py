@@ -36,6 +36,7 @@ class Effects:
     changes: dict[str, list[tuple[Change, ChangeState]]] = field(default_factory=dict)
     amendments: dict[str, set[str]] = field(default_factory=dict)  # the funds with other amounts
     cancelled_trades: dict[str, tuple[Terms, tuple[Source, ...]]] = field(default_factory=dict)
+    joined_trades: dict[str, tuple[Terms, str]] = field(default_factory=dict)  # with the trade that they join
 
 
 def empty_side(book: Book, effects: Effects, side: TradeSide, by: Source) -> None:

@@ -24,6 +24,8 @@ _EXECUTION: Final = f"{LinkKind.EXECUTION}/"
 
 def list_reports(headers: Sequence[Header]) -> list[Header]:
     """List the execution reports among a side's statements."""
+    if Kind.EXECUTION_NOTICE not in [one.source.kind for one in headers]:
+        return []
     with_funds = {one.source.raw for one in headers if one.source.kind is not Kind.EXECUTION_NOTICE}
     return [
         one

@@ -44,6 +44,7 @@ class Feature(Enum):
     UNOWNED_ORDERS = auto()
     COMBINED_AVERAGE = auto()
     FEE_TOLERANCE = auto()
+    EQUAL_BOOKS = auto()
 
 
 FIRST_VERSION: Final = {
@@ -108,6 +109,8 @@ FIRST_VERSION: Final = {
     Feature.COMBINED_AVERAGE: 8,
     # Fees may match within a tolerance. An earlier version reads such a tolerance as exact.
     Feature.FEE_TOLERANCE: 8,
+    # A message joins a trade only by a reference or by equal figures, and a consent equals the same message.
+    Feature.EQUAL_BOOKS: 9,
 }
 """The first version with each feature."""
 

@@ -111,9 +111,11 @@ class SideSearch:
         if own := self._list_named(author):
             return own
         paired = (self.book.find(one.counterpart) for one in self._list_named(COUNTERPARTY[author]))
-        return [
-            one for one in paired if one and not contradict(self.given, one.names) and self._is_lacking(one)
-        ]
+        given = self.given
+        # The side's earlier messages may cite an earlier version of the block that it is paired with.
+        if self.book.has(Feature.EQUAL_BOOKS):
+            given = {kind: one for kind, one in given.items() if kind != OWN_BLOCK[COUNTERPARTY[author]]}
+        return [one for one in paired if one and not contradict(given, one.names) and self._is_lacking(one)]
 
     def _list_named(self, role: Role) -> list[TradeSide]:
         links = (encode_link(OWN_BLOCK[role], one) for one in sorted(self.given.get(OWN_BLOCK[role], ())))
@@ -357,9 +359,11 @@ def is_equal_notice(notice: Header, other: Header) -> bool:
 def find_duplicate_account(side: TradeSide, new: Statement) -> str | None:
     """Find the code of a fund that another statement of the same kind has already, unless at other prices."""
     prices: dict[str, set[str | None]] = {}
+    accounts = {line.account for line in new.lines.values()}
     for statement in side.statements:
         for line in statement.lines.values() if statement.source.kind is new.source.kind else ():
-            prices.setdefault(line.account, set()).add(line.figures.values.get("price"))
+            if line.account in accounts:
+                prices.setdefault(line.account, set()).add(line.figures.values.get("price"))
     for line in new.lines.values() if prices else ():
         known, price = prices.get(line.account), line.figures.values.get("price")
         if known and (price is None or price in known or None in known):

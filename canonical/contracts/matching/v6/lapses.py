@@ -2,17 +2,24 @@
 
 A party's rejection of a block or allocation ends when its first statement gives that block or confirms those
 funds. The rejection of a confirmation stays until it is cancelled or answered again.
+
+An affirmation lapses when the investor cancels its allocation of that fund, or it would agree the cancelled
+trade by itself. With `EQUAL_BOOKS` it applies again once a new allocation has the affirmed fund, quantity and
+price. So rebooking an open allocation has the effect of replacing it.
 """
 
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.lifecycle import Phase
+from canonical.contracts.matching.v6.line_sets import Allocation, collect_keys
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
-from canonical.contracts.matching.v6.storage import Line
+from canonical.contracts.matching.v6.storage import Line, Response
 from canonical.message import Kind, Role
 from canonical.source import Source
 
@@ -21,6 +28,55 @@ def lapse_affirmed_lines(book: Book, side: TradeSide, withdrawn: Iterable[Line])
     """Restore the investor's own figures where the broker withdraws the lines that it has affirmed."""
     if side.role is Role.BROKER and (investor := book.find(side.counterpart)):
         _restore_figures(book, investor, withdrawn)
+
+
+def lapse_responses(book: Book, broker: TradeSide, accounts: Collection[str]) -> None:
+    """End the responses to a broker's lines of the funds that the investor has cancelled."""
+    before = broker.responses
+    broker.keep_responses(lambda _, line: line.account not in accounts)
+    book.touch(broker)
+    if book.has(Feature.EQUAL_BOOKS) and broker.phase is Phase.OPEN:
+        # A rejection is kept too, since it may have overruled an earlier affirmation.
+        lapsed = (one for one in before if one.source.kind is Kind.AFFIRMATION)
+        standing = set(broker.responses)
+        broker.set_dormant((*broker.dormant, *(one for one in lapsed if one not in standing)))
+
+
+def restore_affirmations(book: Book) -> None:
+    """Let lapsed affirmations apply again to the lines that the investor has allocated anew."""
+    if not book.has(Feature.EQUAL_BOOKS):
+        return
+    for side in book.list_touched():
+        if side.phase is not Phase.OPEN or side.counterpart is None:
+            continue
+        broker, investor = sorted(book.list_pair(side), key=lambda one: one.role is Role.INVESTOR)
+        if broker.dormant and (restored := list(_iter_restored(book, broker, Allocation(investor)))):
+            book.add_responses(broker, restored)
+            answered = _collect_answered(broker)
+            broker.set_dormant([one for one in broker.dormant if not _collect_lines(one) <= answered])
+
+
+def _collect_answered(broker: TradeSide) -> set[tuple[Source, int]]:
+    own = (one for one in broker.responses if one.source.kind is Kind.AFFIRMATION)
+    return {line for one in own for line in _collect_lines(one)}
+
+
+def _collect_lines(response: Response) -> set[tuple[Source, int]]:
+    return {(response.answers, number) for number in response.lines}
+
+
+def _iter_restored(book: Book, broker: TradeSide, allocation: Allocation) -> Iterator[Response]:
+    """Yield the last answers in force to some allocated lines without one, if they were affirmations."""
+    answered, lines = _collect_answered(broker), {one.source: one.lines for one in broker.statements}
+    for response in reversed(broker.dormant):
+        source, stated = response.source, lines[response.answers]
+        if not book.register.list_in_force(source.author, source.reference, (source.kind,)):
+            continue
+        numbers = [n for n in response.lines if n in stated and (response.answers, n) not in answered]
+        answered |= _collect_lines(response)
+        allocated = tuple(n for n in numbers if allocation.has(collect_keys([stated[n]])))
+        if response.agreed and allocated:
+            yield response.model_copy(update={"lines": allocated})
 
 
 def lapse_after_pairing(book: Book) -> None:

@@ -119,16 +119,26 @@ def get_line_price(line: Line) -> str | None:
 
 
 def _list_places(side: TradeSide) -> list[tuple[ListingReason, str]]:
-    """List where a side may be listed, each with its price or quantity."""
+    """List where a side may be listed, each with its price or quantity.
+
+    The counterparty searches by the prices that it states itself, so a side is listed under each price by
+    which its lines may be sought. `enter_side` leaves out the block's own while the index by price has room.
+    """
+    # A notice without funds has no lines to pair.
     if not (funds := max((one.funds for one in side.headers), default=0)):
         return []
+    # Single confirmations state no block, so the index by price does not have them.
     if side.block is None:
         places = [(ListingReason.BLOCKLESS, one) for one in collect_prices(side.lines)]
+        # If no line pairs them, an allocation of their total quantity takes them, so that a break shows.
         is_alone = side.counterpart is None and not side.is_locked
         return [*places, (ListingReason.TOTAL, plain(sum_funds(side)))] if is_alone else places
     average = side.block["price"]
     is_investor = side.role is Role.INVESTOR
+    # An allocation's funds may have prices of their own, by which single confirmations seek it. Confirmations
+    # that have only joined an execution report may be of another block, so they are listed as single ones.
     others = collect_prices(side.lines) if is_investor or is_reported_alone(side) else {}
+    # Blocks of one fund have their own list: only a side that may consist of several of them reads it.
     return [
         (ListingReason.FUNDS if funds == 1 else ListingReason.BLOCKS, average),
         *(

@@ -1,6 +1,6 @@
 """Reads a side as a set of lines, and finds the sides that may have equal ones. `lines` pairs by them."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from enum import IntEnum
 from itertools import chain, product
 from typing import NamedTuple
@@ -171,8 +171,11 @@ def get_age(side: TradeSide) -> tuple[int, str]:
     return side.stored.opened, side.id
 
 
-def list_singles(side: TradeSide) -> list[Single]:
-    """List the confirmations that may leave a side: no block's name, report or agreement ties them to it."""
+def list_singles(side: TradeSide, destination: Container[str] = ()) -> list[Single]:
+    """List the confirmations that may leave a side: no block's name, report or agreement ties them to it.
+
+    destination: the links of the trade that takes them, whose block they may name.
+    """
     if (
         all(one.block for one in side.headers)
         or side.was_agreed
@@ -182,15 +185,14 @@ def list_singles(side: TradeSide) -> list[Single]:
     return [
         Single(side, one, collect_keys(one.lines.values()))
         for one in side.statements
-        if one.is_single and one.lines and not _names_block(one)
+        if one.is_single and one.lines and not _names_block(one, destination)
     ]
 
 
-def _names_block(statement: Statement) -> bool:
+def _names_block(statement: Statement, known: Container[str]) -> bool:
     own = encode_link(OWN_BLOCK[Role.BROKER], statement.source.reference)
-    return any(
-        link != own and link.partition("/")[0] in OWN_BLOCK.values() for link in statement.header.links
-    )
+    others = (link for link in statement.header.links if link != own and link not in known)
+    return any(link.partition("/")[0] in OWN_BLOCK.values() for link in others)
 
 
 def may_leave(book: Book, side: TradeSide, to: TradeSide) -> bool:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.line_index import collect_prices, is_reported_alone
 from canonical.contracts.matching.v6.line_sets import (
@@ -102,10 +103,12 @@ def _iter_offers(
 ) -> Iterator[tuple[Single, bool]]:
     """Yield the confirmations of missing lines, best first, and whether another allocation has them too."""
     investor, found = allocation.side, list[tuple[Single, bool]]()
+    # A replacement stays on the side of the confirmation that it replaces, although it cites the allocation.
+    cited = investor.links if book.has(Feature.EQUAL_BOOKS) else ()
     for side in sides if missing else ():
         singles = [
             one
-            for one in list_singles(side)
+            for one in list_singles(side, cited if side.counterpart is None else ())
             if one.keys <= missing and not contradict(group_links(one.statement.header.links), investor.names)
         ]
         if not singles:

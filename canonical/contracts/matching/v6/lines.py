@@ -3,7 +3,8 @@
 A line is a fund with its quantity and price. `grouping` and `pairing` place each message by its references as
 it arrives, which is all that a break has to go by. This step then regroups the open sides wherever equal
 lines show what belongs together, so that neither the packaging nor the order of arrival matters. Among equal
-candidates the oldest is taken, since either choice moves the same money.
+candidates the oldest is taken, since either choice moves the same money. With `EQUAL_BOOKS`, an allocation
+that names a changing trade's order comes last, since no other order's allocation could complete that trade.
 
 Unless the sides name different orders or blocks, an open allocation takes:
 
@@ -30,6 +31,8 @@ from decimal import Decimal
 from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.draft import names_changing_order
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.line_index import (
     ListingReason,
     has_extras,
@@ -104,6 +107,8 @@ def _regroup(book: Book, side: TradeSide) -> bool:
     if side.role is Role.BROKER:
         has_changed = _take_allocations(book, side, side)
         # Its present counterpart has the first choice of its confirmations.
+        if book.has(Feature.EQUAL_BOOKS) and len(near) > 1:
+            near = sorted(near, key=lambda one: names_changing_order(book, one))
         investors = list(dict.fromkeys([own, *near] if own else near))
     else:
         # A single fund may be the last one that a broker's side has waited for.

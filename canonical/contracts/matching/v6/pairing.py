@@ -16,6 +16,10 @@ the same evidence and the same price also separates an open pair, unless a party
 other's side. An agreed pair stays even if an amendment reopens it, so a trade that was agreed by affirmation
 alone is never paired with an older allocation.
 
+`EQUAL_BOOKS`: affirmed confirmations pair only with an allocation that they cite, or with which they share a
+fund and its quantity. A common order or total shows a break, but an affirmation would settle that break by
+overruling what may be another block's allocation. Open ones still move to an allocation with their price.
+
 Equal ISINs are the same security, with or without master data. A Japanese code counts only for a statement
 without an ISIN.
 """
@@ -23,18 +27,21 @@ without an ISIN.
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from enum import IntEnum
+from itertools import product
 from typing import Final
 
+from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds, without_unowned
-from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
 from canonical.identifiers import Instrument
-from canonical.message import Role
+from canonical.message import Kind, Role
 from canonical.trade import Terms
 
 CANDIDATES_MAX: Final = 5
@@ -121,7 +128,7 @@ def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
     for other in iter_open_counterparts(book, side, book.list_neighbours(side)):
         rank = rank_pair(side, other)
         is_better = _score(book, rank, side, other) > max(floor, _score_current(book, other))
-        if is_better and not renames_trade(side, other):
+        if is_better and not renames_trade(side, other) and not is_affirmed_apart(book, side, other):
             ranked.setdefault(rank, []).append(other)
     return break_tie(
         ranked[max(ranked)] if ranked else [],
@@ -143,7 +150,12 @@ def _score_current(book: Book, side: TradeSide) -> tuple[Rank, bool]:
     rank, has_price = _score(book, _rank_current(book, side), side, book.find(side.counterpart))
     if has_price or rank is Rank.NONE or not book.has(Feature.SLICES_BY_PRICE):
         return rank, has_price
-    return rank, any(each.agreed for one in book.list_pair(side) for each in one.responses)
+    accepting = {each.source.kind for one in book.list_pair(side) for each in one.responses if each.agreed}
+    # Affirmed confirmations may go to an allocation with their price. Their allocation may not leave them,
+    # since the affirmation alone would then agree them beside their correction.
+    if side.role is Role.BROKER and book.has(Feature.EQUAL_BOOKS):
+        accepting.discard(Kind.AFFIRMATION)
+    return rank, bool(accepting)
 
 
 def _has_same_price(book: Book, side: TradeSide, other: TradeSide) -> bool:
@@ -167,6 +179,32 @@ def is_inseparable(book: Book, side: TradeSide) -> bool:
     return side.counterpart is not None and all(one.was_agreed for one in book.list_pair(side))
 
 
+def is_affirmed_apart(book: Book, side: TradeSide, other: TradeSide) -> bool:
+    """Return whether the investor has affirmed confirmations that are no evidence of its own side's trade."""
+    broker, investor = (side, other) if side.role is Role.BROKER else (other, side)
+    if not book.has(Feature.EQUAL_BOOKS) or broker.was_agreed:
+        return False
+    is_affirmed = any(one.agreed and one.source.kind is Kind.AFFIRMATION for one in broker.responses)
+    if not is_affirmed or rank_pair(broker, investor) is Rank.BLOCK:
+        return False
+    return bool(investor.lines) and not _shares_quantity(book, broker, investor)
+
+
+def _shares_quantity(book: Book, broker: TradeSide, investor: TradeSide) -> bool:
+    """Return whether both sides have one quantity of a fund, or of a part of it, within the tolerance."""
+    tolerance = book.get_rules(broker.terms).compare.fund.quantity
+    ours, theirs = _list_quantities(broker), _list_quantities(investor)
+    pairs = (pair for account in ours for pair in product(ours[account], theirs.get(account, ())))
+    return any(is_within(tolerance, *pair) for pair in pairs)
+
+
+def _list_quantities(side: TradeSide) -> dict[str, list[str]]:
+    return {
+        account: [*(one.figures.quantity for one in parts), plain(sum_quantities({account: parts}))]
+        for account, parts in derive_parts(side.statements).items()
+    }
+
+
 def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -> Iterator[TradeSide]:
     """Yield the counterparty's open sides among some cards whose links do not contradict a side's."""
     for card in cards:
@@ -179,7 +217,7 @@ def _rank_current(book: Book, side: TradeSide) -> Rank:
     if is_inseparable(book, side):
         return Rank.BLOCK
     other = book.find(side.counterpart)
-    if other is None or contradict(side.names, other.names):
+    if other is None or contradict(side.names, other.names) or is_affirmed_apart(book, side, other):
         return Rank.NONE
     rank = rank_pair(side, other)
     return max(rank, _rank_lines(side, other)) if rank < Rank.ORDER and book.has(Feature.LINES) else rank

@@ -18,7 +18,7 @@ from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account
-from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
+from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines, lapse_responses
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.order_shares import (
     check_unshared,
@@ -417,9 +417,7 @@ class Processor:
             (line, by) for line in lines.values()
         )
         if side is not None and side.role is Role.INVESTOR and (broker := book.find(side.counterpart)):
-            accounts = {line.account for line in lines.values()}
-            broker.keep_responses(lambda _, line: line.account not in accounts)
-            book.touch(broker)
+            lapse_responses(book, broker, {line.account for line in lines.values()})
         return True
 
     def _cancel_remains(self, side: TradeSide) -> None:

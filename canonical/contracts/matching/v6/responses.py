@@ -4,11 +4,13 @@ A broker's correction may come as a new block. So an affirmation alone does not 
 shares a link or the quantity with another trade, and names no other order, in these cases:
 
 - The broker has asked to cancel that trade, and the block has one of its funds. The investor must answer the
-  cancellation first.
+  cancellation first (only before `EQUAL_BOOKS`).
 - The block repeats the funds and quantities of that trade's pending amendment, which must be decided first.
 - That trade is reopened, and the block has one of its funds. The broker must cancel its earlier confirmation.
 - That trade was amended and is agreed. The block repeats its funds and quantities, or cites it and has one of
   its funds. The broker must cancel the block, or the investor must allocate it as another trade.
+
+With `EQUAL_BOOKS`, only the broker's own pending amendment stops an affirmation while a request is pending.
 
 Any other affirmed block is a further trade, which only the node's position rule can hold.
 """
@@ -31,6 +33,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.disclosure import check_disclosed
+from canonical.contracts.matching.v6.draft import select_draft
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, ORDER_FORMAT, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
@@ -39,6 +42,7 @@ from canonical.contracts.matching.v6.order_totals import is_part_of_order
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
+    is_affirmed_apart,
     is_inseparable,
     is_same_deal,
     rank_pair,
@@ -55,11 +59,13 @@ from canonical.contracts.matching.v6.storage import Line, Response, Values, acco
 from canonical.contracts.matching.v6.trade import read_trade
 from canonical.contracts.matching.v6.trust_bank import needs_trust_bank
 from canonical.encoding import canonical_bytes
+from canonical.journal.acceptance import Acceptance, read_acceptance
 from canonical.message import (
     Affirmation,
     AllocationResponse,
     BlockResponse,
     Kind,
+    Role,
     TrustBankAffirmation,
     whole_reference,
 )
@@ -105,6 +111,7 @@ def apply_response(book: Book, context: Context, message: ResponseMessage, sourc
     if type(message) is Affirmation and accepts:
         lines = [statement.lines[n] for statement, numbers in selected.items() for n in numbers]
         is_whole = message.account is None and number is None
+        _leave_other_allocation(book, side, message)
         return _affirm(book, side, lines, message.answers, source, is_whole=is_whole)
     return side
 
@@ -119,6 +126,16 @@ def _check_answer_to_repetition(side: TradeSide, message: ResponseMessage) -> No
     # An acceptance changes nothing, but a rejection would undo the agreement.
     if not is_acceptance(message):
         raise reject("answers", message.answers, Rule.NOT_ALLOWED, NEEDS_CONSENT)
+
+
+def _leave_other_allocation(book: Book, broker: TradeSide, message: Affirmation) -> None:
+    """Separate affirmed confirmations from an allocation that only their order or total has brought."""
+    investor = book.find(broker.counterpart)
+    if investor is None or broker.is_locked or not is_affirmed_apart(book, broker, investor):
+        return
+    # A user has seen both sides' figures, and so means this allocation.
+    if read_acceptance(message) is not Acceptance.STAFF:
+        book.unpair(broker)
 
 
 def _affirm(
@@ -154,7 +171,8 @@ def _affirm(
 
 def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
     """Reject an affirmation that alone would agree a correction beside the trade that it corrects."""
-    if (request := find_rival_cancellation(book, side)) is not None:
+    # With `EQUAL_BOOKS` that may be a separate block. The node holds it until the cancellation is answered.
+    if not book.has(Feature.EQUAL_BOOKS) and (request := find_rival_cancellation(book, side)) is not None:
         text = f"the broker's {request} asks to cancel a similar trade: answer that, then affirm this again"
         raise reject("answers", reference, Rule.NOT_ALLOWED, text)
     for card in () if side.was_agreed else book.list_neighbours(side):
@@ -168,10 +186,16 @@ def _describe_overlap(book: Book, broker: TradeSide, own: TradeSide) -> str | No
     if not is_same_deal(broker.terms, own.terms):
         return None
     parts = collect_quantities(broker).keys()
-    requested = (each for one in list_requests(book, own) for each in one.change.messages)
+    requests = list_requests(book, own)
+    if book.has(Feature.EQUAL_BOOKS):  # the investor's own request waits for just such a confirmation
+        requests = select_draft(requests, Role.BROKER)
+    requested = (each for one in requests for each in one.change.messages)
     funds = (fund for one in requested for fund in list_funds(one))
     if parts <= {(account_key(one.account), plain(one.quantity)) for one in funds}:
         return "a pending amendment of another trade has the same funds: have that decided first"
+    # The block may be the rebooking that a request lacks. The node holds it while that is pending.
+    if book.has(Feature.EQUAL_BOOKS) and own.phase is Phase.CHANGE_REQUESTED:
+        return None
     if not is_inseparable(book, own) or own.accounts.isdisjoint(broker.accounts):
         return None
     if not own.is_locked:

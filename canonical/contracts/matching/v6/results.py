@@ -13,15 +13,18 @@ from canonical.contracts.matching.v6.calculation import require_calculation
 from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade, is_unanswered
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.details import add_details
+from canonical.contracts.matching.v6.draft import find_awaited_cancellation
 from canonical.contracts.matching.v6.effects import Effects
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.fields import align_places, build_note, compare_settlement, derive_status
 from canonical.contracts.matching.v6.figures import parse_block
 from canonical.contracts.matching.v6.kept_rules import drop_needless_adoptions, follow_corrected_rules
+from canonical.contracts.matching.v6.late_allocations import only_resembles
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds
 from canonical.contracts.matching.v6.needless import forget_citations
 from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
+from canonical.contracts.matching.v6.part_comparison import encode_fund
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
 from canonical.contracts.matching.v6.pending import Requests, list_sources
 from canonical.contracts.matching.v6.revisions import (
@@ -48,7 +51,7 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.contracts.matching.v6.supersession import is_empty_consent
 from canonical.contracts.matching.v6.trade import Trade, find_security, merge_terms, read_trade
 from canonical.contracts.matching.v6.trust_bank import include_trust_bank
-from canonical.encoding import canonical_bytes, digest_of_bytes
+from canonical.encoding import digest_of_bytes
 from canonical.identifiers import LINKS_MAX, LinkKind
 from canonical.message import Kind, Role
 from canonical.problems import Rule
@@ -85,6 +88,16 @@ class Reporter:
                 terms=terms,
                 block=BlockState(status=Status.UNMATCHED, sources=sources),
                 cancellations=tuple(one for one in sources if one.kind is Kind.CANCELLATION),
+            )
+        # The messages of such a trade stay in force, so the result of the one that it joins answers them.
+        for trade, (terms, joined) in self.effects.joined_trades.items():
+            yield Result(
+                **self.context.identify(trade),
+                trade=trade,
+                status=TradeStatus.CANCEL_AGREED,
+                terms=terms,
+                block=BlockState(status=Status.UNMATCHED),
+                joined=joined,
             )
         for side in [one for one in book.list_touched() if not one.headers]:
             trade, by, other = (
@@ -128,6 +141,8 @@ class Reporter:
                 own.phase = affirmed.phase
                 self.book.pair(affirmed, own)
                 continue
+            if self.book.has(Feature.EQUAL_BOOKS) and only_resembles(affirmed, own):
+                continue  # it may be another block's, and so stays open
             trade = read_trade(self.book, self.context, affirmed)
             standing = replace(
                 assess_locked(trade), block=_address(found.block, own), diagnosis=found.diagnosis
@@ -319,6 +334,8 @@ def _assess(trade: Trade) -> Comparison:
 def _build_result(
     trade: Trade, found: Comparison, funds: Iterable[FundState], subject: str = "", **more: Any
 ) -> Result:
+    matched = sum([one.status.is_matched for one in found.funds])
+    is_warned = matched and trade.book.has(Feature.EQUAL_BOOKS) and "change" not in more
     return Result(
         **trade.context.identify(trade.id + subject),
         trade=trade.id,
@@ -326,7 +343,7 @@ def _build_result(
         terms=trade.terms,
         block=found.block,
         funds=tuple(funds),
-        funds_matched=sum([one.status.is_matched for one in found.funds]),
+        funds_matched=matched,
         funds_total=len(found.funds),
         candidates=trade.sides[0].candidates,
         calculation=found.calculation,
@@ -335,6 +352,7 @@ def _build_result(
         unaffirmed=found.unaffirmed,
         waiting=found.waiting,
         allocated=trade.allocated if found.status in (TradeStatus.PENDING, TradeStatus.MISMATCHED) else None,
+        awaits_cancellation=find_awaited_cancellation(trade.book, trade.sides[0]) if is_warned else None,
         **more,
     )
 
@@ -415,17 +433,12 @@ def _address(state: State, side: TradeSide) -> State:
 def _summarize(found: Comparison, side: TradeSide) -> LastReport:
     """Summarize a finding with a digest for each part. An agreed trade, reported whole, needs only one."""
     texts: dict[str, bytes] = {}
-    sources, of_sources = None, b""
-    for fund in found.funds:
-        if fund.sources != sources:  # most parts rest on the same messages
-            sources = fund.sources
-            of_sources = digest_of_bytes(b"".join(map(canonical_bytes, sources))).encode()
-        key = account_key(fund.account)
-        texts[f"{key}/{len(texts)}" if key in texts else key] = canonical_bytes(fund, "sources") + of_sources
+    funds: dict[str, str] = {}
+    for account, text, digest in map(encode_fund, found.funds):
+        key = f"{account}/{len(texts)}" if account in texts else account
+        texts[key], funds[key] = text, digest
     if side.is_locked:
         funds = dict.fromkeys(texts, digest_of_bytes(b"".join(texts.values())))
-    else:
-        funds = {key: digest_of_bytes(text) for key, text in texts.items()}
     matched = sum([one.status.is_matched for one in found.funds])
     return LastReport(
         status=found.status, block=found.block, funds=funds, matched=matched, candidates=side.candidates

@@ -1,6 +1,6 @@
 """One party's side of a trade: its statements in force, and the counterparty's responses to them."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from canonical.agreed.record import AgreedFund
@@ -100,6 +100,7 @@ class History(Canonical):
     declined: tuple[str, ...] | None = None
     was_agreed: bool | None = None
     is_combined: bool | None = None
+    dormant: tuple[Response, ...] | None = None
 
 
 @dataclass(slots=True)
@@ -110,6 +111,7 @@ class Content:
     declined: the accounts that the investor has asked to add, in amendments that were rejected or withdrawn.
     was_agreed: its trade was agreed and then amended, and has not been cancelled since.
     is_combined: its execution reports are those of several orders or fills, and add up to its block.
+    dormant: the affirmations that have lapsed with the investor's cancelled allocation (`lapses`).
     """
 
     statements: tuple[Statement, ...] = ()
@@ -120,6 +122,7 @@ class Content:
     declined: tuple[str, ...] | None = None
     was_agreed: bool | None = None
     is_combined: bool | None = None
+    dormant: tuple[Response, ...] | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -201,6 +204,7 @@ class TradeSide:
                 loaded.declined,
                 loaded.was_agreed,
                 loaded.is_combined,
+                loaded.dormant,
             )
         return self._content
 
@@ -279,6 +283,18 @@ class TradeSide:
         if content.superseded and content.superseded.consent not in self.sources:
             content.superseded = None
         self.keep_responses(lambda _response, _line: True)
+        self.set_dormant(content.dormant or ())
+
+    def set_dormant(self, affirmations: Sequence[Response]) -> None:
+        """Keep those of some lapsed affirmations that answer its statements."""
+        stated = set(self.sources) if affirmations else ()
+        answering = tuple(one for one in dict.fromkeys(affirmations) if one.answers in stated)
+        self.content.dormant = answering or None
+
+    @property
+    def dormant(self) -> tuple[Response, ...]:
+        """The affirmations that apply again if the investor allocates their lines anew."""
+        return self.content.dormant or ()
 
     def keep_responses(self, applies: Callable[[Response, Line], bool]) -> None:
         """Restrict the responses to the lines in force that pass a test."""
@@ -322,7 +338,7 @@ class TradeSide:
         discard(self._state, *before)
         has_notes = content.summed_quantity or content.superseded or content.contested or content.declined
         has_details = any(one.adjustments or one.settlement for one in content.statements)
-        if not (has_notes or has_details or content.was_agreed or content.is_combined):
+        if not (has_notes or has_details or content.was_agreed or content.is_combined or content.dormant):
             discard(self._state, history_key(self.id))
             return
         originals = tuple(
@@ -344,6 +360,7 @@ class TradeSide:
                 declined=content.declined,
                 was_agreed=content.was_agreed,
                 is_combined=content.is_combined,
+                dormant=content.dormant,
             ),
         )
 
@@ -374,6 +391,7 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             history.declined,
             history.was_agreed,
             history.is_combined,
+            history.dormant,
         )
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))

@@ -202,6 +202,7 @@ def absorb_side(book: Book, whole: TradeSide, piece: TradeSide) -> None:
     book.move_mentions(piece, whole, piece.mentions)
     book.restate(whole, whole.statements + piece.statements)
     book.add_responses(whole, piece.responses)
+    whole.set_dormant((*whole.dormant, *piece.dormant))
     book.remove(piece)
 
 

@@ -9,6 +9,8 @@ Lines that an earlier version has edited count as if they had come that way.
 from collections.abc import Iterable
 from datetime import datetime
 from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
+from functools import lru_cache
+from typing import Final
 
 from canonical.base import Canonical
 from canonical.contracts.matching.v1 import cards, lines, lists, messages, open_list, records
@@ -29,7 +31,7 @@ from canonical.contracts.matching.v4 import records as records_v4
 from canonical.contracts.matching.v4.records import Details, TradedIn, details_key, traded_key
 from canonical.contracts.matching.v5.records import AgreedSecurity, security_key
 from canonical.contracts.state import Working
-from canonical.trade import Terms
+from canonical.trade import FUNDS_MAX, Terms
 
 __all__ = [
     "LISTED_MAX", "NEAR_MAX", "AgreedSecurity", "Card", "Change", "Details", "Figures", "Line", "Lines",
@@ -54,16 +56,34 @@ open_day_key = open_list.day_key
 
 pack_figures = lines.figures_in
 encode_lines = lines.kept_lines
-decode_lines = lines.lines_of
 decode_card = cards.card_in
 encode_link = records.link_text
 decode_link = records.link_in
-group_links = cards.named
 store_message = messages.keep
 keep_mentions = messages.outlive
 iter_open = open_list.listed_after
 
+PARTS_CACHED_MAX: Final = 8 * FUNDS_MAX
+"""The size of each cache of a part's work. A block's funds change state several times, and blocks overlap."""
+
 _INDEXED_STEP, _DIGITS = Decimal("0.0001"), Context(prec=32)
+
+
+def decode_lines(kept: Lines) -> tuple[Line, ...]:
+    """Decode a statement's lines. A single one is cached: each message about its block reads it again."""
+    return decode_single(kept) if len(kept.rows) == 1 else lines.lines_of(kept)
+
+
+decode_single = lru_cache(PARTS_CACHED_MAX)(lines.lines_of)
+
+
+def group_links(links: Iterable[str]) -> LinksByKind:
+    """Group the values of some links by kind. The frozen `cards.named` takes quadratic time for that."""
+    found: dict[str, list[str]] = {}
+    for link in links:
+        kind, _, value = link.partition("/")
+        found.setdefault(kind, []).append(value)
+    return {kind: frozenset(values) for kind, values in found.items()}
 
 
 def encode_card(card: Card, links: tuple[str, ...]) -> str:

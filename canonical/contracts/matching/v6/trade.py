@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
+from typing import NamedTuple
 
 from canonical.amounts import plain
 from canonical.conditions import overlay_conditions
@@ -35,7 +36,13 @@ from canonical.contracts.matching.v6.running_totals import awaits_funds
 from canonical.contracts.matching.v6.side import TradeSide, resize_block
 from canonical.contracts.matching.v6.single_funds import allocates_singly, sends_singly
 from canonical.contracts.matching.v6.statement import Statement
-from canonical.contracts.matching.v6.storage import AgreedSecurity, Values, security_key
+from canonical.contracts.matching.v6.storage import (
+    AgreedSecurity,
+    Figures,
+    Values,
+    pack_figures,
+    security_key,
+)
 from canonical.encoding import canonical_bytes
 from canonical.message import Kind, Role
 from canonical.result import Allocated
@@ -74,6 +81,33 @@ class Position:
         return bool(self.parts) and all(part.has_amounts for part in flatten(self.parts))
 
 
+class PartReading(NamedTuple):
+    """The sources of one party's values for a part, in a form that can be a cache's key.
+
+    general: the broker's notices, or the investor's allocation. needs_paid_currency: another line states one.
+    """
+
+    terms: Figures
+    figures: Figures
+    general: Figures | None
+    needs_paid_currency: bool
+
+    @property
+    def values(self) -> Values:
+        """The terms, figures, settlement details and conditions, by name."""
+        own = self.figures.values
+        values = self.terms.values | own
+        if self.general is not None:
+            general, is_detailed = self.general.values, any(name in own for name in SETTLEMENT_FIELDS)
+            inherited = (PAID_CURRENCY, STEP_OUT, *(() if is_detailed else (CHAINS, *SETTLEMENT_FIELDS)))
+            values = {name: general[name] for name in inherited if name in general} | values
+            if conditions := overlay_conditions(parse_conditions(general), parse_conditions(own)):
+                values[CONDITIONS] = canonical_bytes(conditions).decode()
+        if self.needs_paid_currency:
+            values.setdefault(PAID_CURRENCY, get_net_currency(values))
+        return values
+
+
 class Trade:
     """One or two sides with their rules and master data.
 
@@ -102,11 +136,13 @@ class Trade:
         self.rules_position = None if by_present_rules else book.find_rules_position(self.sides[0])
         self.rules = context.get_rules(self.terms.trade_date, figures["currency"], self.rules_position)
         self._formatted: dict[Statement | TradeSide, Values] = {}
+        self._last_terms: dict[Role, tuple[Terms, Figures]] = {}
         self._bonds = {side.role: get_stated_bond(side) for side in sides}
         stated = (one.settlement for one in self.sides[0].statements if one.settlement)
         self.notice_details = {
             name: value for one in stated for name, value in format_settlement(one).items()
         }
+        self._notice_details = pack_figures(self.notice_details) if self.notice_details else None
         # While the calculation confirms for the broker, an execution report is all that binds the broker.
         if self.broker.side and (self.broker.is_complete or not self.rules.agreeing.confirm_by_calculation):
             self._read_as_booked(self.broker.side)
@@ -208,19 +244,26 @@ class Trade:
 
     def read_part(self, part: Part) -> Values:
         """Return a party's values for a part: terms, figures, settlement details and conditions."""
-        role = part.sources[0].author
-        own = part.figures.values
-        values = self.read_terms(part.statement or self.sides[0 if role is Role.BROKER else -1]) | own
-        general = self.notice_details if role is Role.BROKER else part.allocation and part.allocation.values
-        if general:
-            is_detailed = any(name in own for name in SETTLEMENT_FIELDS)
-            inherited = (PAID_CURRENCY, STEP_OUT, *(() if is_detailed else (CHAINS, *SETTLEMENT_FIELDS)))
-            values = {name: general[name] for name in inherited if name in general} | values
-            if conditions := overlay_conditions(parse_conditions(general), parse_conditions(own)):
-                values[CONDITIONS] = canonical_bytes(conditions).decode()
-        if part.has_amounts and part.statement and self.states(PAID_CURRENCY):
-            values.setdefault(PAID_CURRENCY, get_net_currency(values))
-        return values
+        return self.describe_part(part).values
+
+    def describe_part(self, part: Part) -> PartReading:
+        """Collect all that a part's values depend on."""
+        is_broker = part.sources[0].author is Role.BROKER
+        return PartReading(
+            self._pack_terms(part.statement or self.sides[0 if is_broker else -1]),
+            part.figures,
+            self._notice_details if is_broker else part.allocation,
+            part.has_amounts and part.statement is not None and self.states(PAID_CURRENCY),
+        )
+
+    def _pack_terms(self, of: Statement | TradeSide) -> Figures:
+        """Pack the values of `read_terms`. As a rule, all of a party's statements have equal terms."""
+        if not isinstance(of, Statement):
+            return pack_figures(self.read_terms(of))
+        last = self._last_terms.get(of.source.author)
+        if last is None or (last[0] is not of.header.terms and last[0] != of.header.terms):
+            last = self._last_terms[of.source.author] = of.header.terms, pack_figures(self.read_terms(of))
+        return last[1]
 
     def read_terms(self, of: Statement | TradeSide) -> Values:
         """Return the terms of a statement or a block, with the bond terms that its side states elsewhere."""

@@ -1,7 +1,8 @@
 """Rewrites that interpret a client's message in the light of earlier messages.
 
 Start here:
-    rewrites                runs all rewrites in order
+    rewrites                lists and runs all rewrites: each one's purpose, conditions and place in the order
+    traits                  the conditions: facts about the sender, format, mapping and matching version
 
 Trades that were sent before:
     link_changes            applies the rows of a client's table to the trades that it sent before
@@ -14,7 +15,7 @@ Parties and blocks:
     counterparty            finds the counterparty of a message that names none
     own_fund                resolves an asset manager's own name for a fund
     block_names             links blocks that both parties name alike; detects funds added to an allocation
-    unnamed_advice          keeps an advice that names no block with the confirmations that name one
+    unnamed_advice          finds a confirmation's notice, and the reverse, if no link ties them
     block_totals            sums funds that are confirmed one by one without a total
     implied_block           derives the block of a broker that sends no execution notice
 
@@ -35,6 +36,7 @@ Corrections and later reports:
     cancelled_corrections   reads the cancellation of a correction as the sender's format means it
     earlier_names           keeps a replaced message's references that the counterparty still uses
     cumulative_reports      cumulative execution reports, each replacing the previous one
+    execution_ids           tells execution reports apart whose ExecID recurs on another day
     late_reports            keeps the time of a correction or "done for day" from dating its trade
     earlier_formats         takes the order format from an order's earlier reports
 

@@ -11,6 +11,7 @@ from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Cancellation, Kind, Message, Role, whole_reference
 from canonical.submission import Submission
 from node.pipeline.history.by_reference import pair_key
+from node.pipeline.history.drafts import find_draft
 from node.pipeline.history.pending_submissions import find_pending_by_name, list_fund_lines
 from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
 
@@ -86,24 +87,44 @@ def adds_missing_funds(connection: sqlite3.Connection, submission: Submission) -
     accounts = {account_key(part.account) for one in submission.messages for part in list_fund_lines(one)}
     own = LinkKind.BROKER_BLOCK if submission.sender == first.broker.lei else LinkKind.INVESTOR_BLOCK
     return bool(accounts) and any(
-        accounts.isdisjoint(_accounts_of_side(connection, half))
-        and (_has_taken_back(connection, between, half) or _is_taking_back(connection, submission, half))
+        _lacks_funds(connection, submission, half, accounts)
         for link in first.links
         if link.kind is own
         for half in find_sides_by_block(connection, between, link)
     )
 
 
-def _is_taking_back(connection: sqlite3.Connection, submission: Submission, half: Half) -> bool:
-    """Return whether the outbox has cancellations of some of a side's funds. After all, a new set follows."""
-    references = (one.source.reference for one in half.statements)
-    leaving = {
-        account_key(one.account)
-        for messages in find_pending_by_name(connection, submission.sender, *references)
+def _lacks_funds(
+    connection: sqlite3.Connection, submission: Submission, half: Half, accounts: set[str]
+) -> bool:
+    stated = _accounts_of_side(connection, half)
+    if accounts.isdisjoint(stated) and _has_taken_back(connection, pair_key(submission.messages[0]), half):
+        return True
+    # A fund stays in its side until its cancellation takes effect.
+    changes = _list_changes(connection, submission, half)
+    cancellations = [one for one in changes if isinstance(one, Cancellation)]
+    leaving = {account_key(one.account) for one in cancellations if one.account}
+    ended = {one.cancels for one in cancellations}
+    standing = (one for one in changes if one.reference not in ended)
+    rebooked = {account_key(part.account) for one in standing for part in list_fund_lines(one)}
+    # If all are cancelled, a new set follows, unless a fund of that set has already gone by itself.
+    is_partial = leaving < stated or (bool(rebooked) and accounts.isdisjoint(rebooked))
+    return bool(leaving) and is_partial and accounts.isdisjoint(stated - leaving)
+
+
+def _list_changes(connection: sqlite3.Connection, submission: Submission, half: Half) -> list[Message]:
+    """List a firm's messages about its side that are in the outbox, or await consent."""
+    first = submission.messages[0]
+    names = [one.source.reference for one in half.statements]
+    names += (link.value for link in first.links if _OF.get(link.kind) is half.role)
+    draft = find_draft(connection, half, half.role)
+    requested = (one.messages for one in (draft.requests if draft else ()))
+    return [
+        one
+        for messages in (*find_pending_by_name(connection, submission.sender, *names), *requested)
         for one in messages
-        if isinstance(one, Cancellation) and one.account and pair_key(one) == pair_key(submission.messages[0])
-    }
-    return bool(leaving) and leaving < _accounts_of_side(connection, half)
+        if pair_key(one) == pair_key(first)
+    ]
 
 
 def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:

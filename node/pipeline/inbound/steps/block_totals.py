@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from canonical.amounts import Price, plain, total
 from canonical.calculation.arithmetic import average_price
-from canonical.contracts.facade import Half, account_key
+from canonical.contracts.facade import Feature, Half, account_key, has_feature, is_sent_singly
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
 from canonical.rules.rounding import PriceRounding
@@ -22,7 +22,7 @@ from node.pipeline.compatibility.known_fields import supports_bonds
 from node.pipeline.history.by_reference import has_funds, has_same_parties, pair_key
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.history.sides import iter_fund_lines
+from node.pipeline.history.sides import iter_fund_lines, open_state
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
 
 _SMALL_PRICE = 2
@@ -44,7 +44,8 @@ def with_summed_block(
     """Return a broker's one-fund confirmation with the block summed over the funds of its trade.
 
     If the other funds are already agreed, it begins a trade of its own; before matching/5 that takes a
-    message without the block's name. A resend keeps its first block.
+    message without the block's name. A fund of an agreed block that was stated whole gets no total.
+    A resend keeps its first block.
     """
     notice, *others = submission.messages
     block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
@@ -54,6 +55,10 @@ def with_summed_block(
         if has_funds(messages, submission.messages):
             return submission.model_copy(update={"messages": messages})
     halves = _sides_of_trade(connection, notice, block, notice.replaces)
+    # The broker has stated the agreed block itself. A total of the funds on the way would take its place.
+    if has_feature(contract, Feature.DRAFTS) and _is_block_stated(connection, halves):
+        funds = (message.model_copy(update={"block": None}) for message in others)
+        return submission.model_copy(update={"messages": tuple(funds)})
     before = [fund for half in halves for fund in _on_ledger(connection, half)]
     known = [fund for fund in before if fund.reference != notice.replaces]
     own = list(_confirmed(submission.messages))
@@ -117,6 +122,12 @@ def _sides_of_trade(
     halves = find_sides_by_block(connection, pair_key(notice), block)
     own = [half for half in halves if any(each.source.reference == earlier for each in half.statements)]
     return own or [half for half in halves if not half.agreed] or halves
+
+
+def _is_block_stated(connection: sqlite3.Connection, halves: list[Half]) -> bool:
+    """Return whether a block is agreed, and its quantity is no running total of single confirmations."""
+    view = open_state(connection)
+    return bool(halves) and all(half.agreed and not is_sent_singly(view, half) for half in halves)
 
 
 def _sum(block: BlockFigures, funds: list[ConfirmedFund]) -> BlockFigures:

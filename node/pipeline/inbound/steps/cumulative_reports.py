@@ -7,6 +7,7 @@ replaces that notice; one that adds nothing, such as "done for day" after the la
 
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import date
 from decimal import localcontext
 from typing import NamedTuple
@@ -42,6 +43,7 @@ from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import decrypted_table
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.history.by_reference import find_pending_submissions, pair_key
+from node.pipeline.history.executions import ORDER_LINKS, is_other_order, list_cited, list_orders
 from node.pipeline.history.sides import (
     find_linked_sides,
     find_shared_report,
@@ -52,7 +54,7 @@ from node.pipeline.history.sides import (
 )
 
 _CORRECTED_EXECUTION = "19"  # the echo of a report that busts or corrects a fill
-_EXECUTION_TYPE = "150"
+_EXECUTION_TYPE, _TRADE_DATE = "150", "75"
 _ORDER_ENDS = ("3", "4", "B", "C")  # done for day, cancelled, calculated, expired
 _NAMED_MAX = 12
 
@@ -85,7 +87,7 @@ def link_earlier_report(
     A report that cites an earlier one can only change a submitted notice: the order is still open.
     """
     message = submission.messages[0]
-    before = find_changed_notice(connection, message)
+    before = find_changed_notice(connection, message, echo)
     is_change = isinstance(message, Cancellation) or (before is None and is_correction(message, echo))
     if is_change and not (before and before.is_agreed):
         # A change that reaches no notice is dropped, so not even an open confirmation would learn of it.
@@ -122,7 +124,7 @@ def _check_booked(connection: sqlite3.Connection, message: Message, *, with_open
     affects, so the broker must change the confirmations; the rejection puts that into its queue.
     with_open: also if they are only confirmed so far.
     """
-    orders = [link for link in message.links if link.kind in (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)]
+    orders = [link for link in message.links if link.kind in ORDER_LINKS]
     given = named(link_text(one.kind, one.value) for one in orders if one.kind is LinkKind.BROKER_ORDER)
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
     references, parties = dict[str, None](), (message.broker.lei or "", message.investor.lei or "")
@@ -202,16 +204,50 @@ def _find_rules(parser: MessageParser, notice: ExecutionNotice) -> Rules | None:
         return None
 
 
-def find_changed_notice(connection: sqlite3.Connection, message: Message) -> BlockNotice | None:
+def find_changed_notice(
+    connection: sqlite3.Connection, message: Message, echo: Mapping[str, str]
+) -> BlockNotice | None:
     """Find the notice that a message changes. One order's report never replaces a block of several orders."""
     order = next((link.value for link in message.links if link.kind is LinkKind.BROKER_ORDER), None)
     if order is None:
         return None
+    if isinstance(message, Cancellation):
+        return _find_busted(connection, message, order, echo)
+    parties = (message.broker.lei or "", message.investor.lei or "")
     day = message.terms.trade_date if isinstance(message, ExecutionNotice) else None
-    found = find_order_notice(connection, (message.broker.lei or "", message.investor.lei or ""), order, day)
+    found = find_order_notice(connection, parties, order, day)
     if found is not None and found.has_funds and day is not None and _names_several_orders(found.sent):
         return None
     return found
+
+
+def _find_busted(
+    connection: sqlite3.Connection, bust: Cancellation, order: str, echo: Mapping[str, str]
+) -> BlockNotice | None:
+    """Find the notice that a bust ends. An OrderID may recur, so the latest may be of another order."""
+    parties, day = (bust.broker.lei or "", bust.investor.lei or ""), read_stated_day(echo)
+    if day is not None and (of_day := find_order_notice(connection, parties, order, day)) is not None:
+        return of_day
+    cited = list_cited(connection, bust, order, echo.get(_CORRECTED_EXECUTION) or bust.cancels)
+    cited = [one for one in cited if not is_other_order(bust, one)]
+    # The notice that it cites counts even against its date, since some engines state the day of the bust.
+    if cited and (named := find_order_notice(connection, parties, order, cited[0].terms.trade_date)):
+        return named
+    last = find_order_notice(connection, parties, order, None)
+    if last is None or day is None:
+        return last
+    # It is dated otherwise and cites another fill, so only the client's order number can still tie them.
+    is_tied = not list_orders(bust, LinkKind.CLIENT_ORDER).isdisjoint(
+        list_orders(last.sent, LinkKind.CLIENT_ORDER)
+    )
+    return last if is_tied else None
+
+
+def read_stated_day(echo: Mapping[str, str]) -> date | None:
+    """Read the TradeDate (75) of a report, which may lack it or be invalid."""
+    with suppress(ValueError):
+        return date.fromisoformat(echo.get(_TRADE_DATE, ""))
+    return None
 
 
 def _names_several_orders(notice: ExecutionNotice) -> bool:

@@ -46,7 +46,7 @@ def with_earlier_format(
         or not (priced := parser.find_priced_formats(report))
     ):
         return submission
-    own, before = report.terms.order_format, find_changed_notice(connection, report)
+    own, before = report.terms.order_format, find_changed_notice(connection, report, echo)
     if own is not None and before is not None and is_correction(report, echo):
         return submission  # this is how a broker corrects the format
     stated = [own, before.sent.terms.order_format if before else None]

@@ -8,22 +8,18 @@ names no block needs no total, since it is paired by its line.
 import sqlite3
 from decimal import Decimal
 
-from canonical.contracts.facade import Feature, Half, block_of, has_feature, link_in, links_of
+from canonical.contracts.facade import Feature, Half, block_of, has_feature
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
-from canonical.message import Confirmation, ExecutionNotice, Kind, Role
+from canonical.message import Confirmation, ExecutionNotice, Role
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
 from node.pipeline.history.by_reference import pair_key
-from node.pipeline.history.pending_submissions import (
-    find_pending_by_name,
-    find_similar_notices,
-    is_unnamed_advice,
-)
+from node.pipeline.history.pending_submissions import find_pending_by_name, is_unnamed_advice
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.history.sides import find_linked_sides, find_similar_sides
+from node.pipeline.history.sides import find_linked_sides
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
 from node.pipeline.inbound.steps.block_totals import with_summed_block
-from node.pipeline.inbound.steps.unnamed_advice import find_advice, find_confirmed_block, has_pending_advice
+from node.pipeline.inbound.steps.unnamed_advice import find_confirmed_block, has_pending_advice, list_notices
 
 
 def with_implied_block(
@@ -55,18 +51,13 @@ def with_implied_block(
         block=BlockFigures(quantity=fund.quantity, price=fund.price, gross=fund.gross),
         as_stated=confirmation.as_stated,
     )
-    if not confirmation.links and (names := _names_in_notice(connection, notice)):
-        return _add_links(submission, names)
-    if block and not confirmation.replaces:
-        advices = find_advice(connection, confirmation, notice, block)
-        if len(advices) == 1:
-            return _add_links(submission, advices)
-        # Its name would keep it from all of them. Without one, the allocation with its line decides.
-        if advices and has_feature(contract, Feature.LINES):
-            links = tuple(one for one in confirmation.links if one != block)
-            return submission.model_copy(
-                update={"messages": (confirmation.model_copy(update={"links": links}),)}
-            )
+    notices = list_notices(connection, confirmation, notice, block)
+    if len(notices) == 1 and notices[0]:
+        return _add_links(submission, notices[0])
+    # Its block's name would keep it from all of them. Without one, the allocation with its line decides.
+    if block and notices and has_feature(contract, Feature.LINES):
+        links = tuple(one for one in confirmation.links if one != block)
+        return submission.model_copy(update={"messages": (confirmation.model_copy(update={"links": links}),)})
     if block is None and has_feature(contract, Feature.LINES) and not _had_notice(connection, confirmation):
         return submission
     return with_summed_block(
@@ -116,19 +107,6 @@ def _add_links(submission: Submission, links: tuple[Link, ...]) -> Submission:
     [message] = submission.messages
     named = message.model_copy(update={"links": tuple(dict.fromkeys((*message.links, *links)))[:LINKS_MAX]})
     return submission.model_copy(update={"messages": (named,)})
-
-
-def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> tuple[Link, ...]:
-    """Return the links of the broker's notice for a block, if it is unique and still unconfirmed."""
-    found = [
-        tuple(map(link_in, links_of(half)))
-        for half in find_similar_sides(connection, block)
-        if half.role is Role.BROKER
-        and not half.agreed
-        and all(statement.source.kind is Kind.EXECUTION_NOTICE for statement in half.statements)
-    ]
-    found += [one.links for one in find_similar_notices(connection, block)]
-    return found[0] if len(found) == 1 else ()
 
 
 def _needs_block(connection: sqlite3.Connection, confirmation: Confirmation, block: Link | None) -> bool:

@@ -18,7 +18,7 @@ from adapters.bounded_problem import build_problem
 from adapters.mapping.machine_values import fix_time_to_iso
 from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
-from canonical.identifiers import Link, LinkKind
+from canonical.identifiers import LinkKind
 from canonical.journal.stances import Stance, StanceKind
 from canonical.message import ExecutionNotice, Message
 from canonical.problems import Rule
@@ -29,7 +29,7 @@ from node.pipeline.clients.control_values import load_control_values
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import ParsedSubmission, find_mapping, reject_valid_message
 from node.pipeline.clients.open_orders import build_order_key
-from node.pipeline.history.by_reference import find_submissions
+from node.pipeline.history.executions import list_cited, list_orders
 from node.pipeline.history.message_state import read_local_echoes, save_echo
 from node.pipeline.inbound.steps.cumulative_reports import find_order_notice, is_correction
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -85,8 +85,16 @@ def record_fill(
 def check_late_report(
     connection: sqlite3.Connection, client: Client, directory: MasterDataIndex, ready: ParsedSubmission
 ) -> DirectReply | None:
-    """Reject a report whose own time has given it another date than its fills have."""
+    """Reject a report whose own time has given it another date than its fills have, or that fits several."""
     report = ready.submission.messages[0]
+    is_undated = _TRADE_DATE not in ready.echo and _echoes_date(client, ready.name)
+    # Its OrderID and ExecID have both recurred. Any of these trades may be the one that no longer stands.
+    if is_undated and len(named := _list_named(connection, report, ready.echo)) > 1:
+        problem = build_problem(
+            field=_TRADE_DATE, rule=Rule.REQUIRED, text=CodedText("report_of_several_days")
+        )
+        objections = tuple(Stance(StanceKind.CORRECTS, one.reference) for one in named)
+        return replace(reject_valid_message(client, ready, problem), objections=objections)
     if (other := _find_other_day(connection, client, directory, ready.name, report, ready.echo)) is None:
         return None
     assert isinstance(report, ExecutionNotice), "no other report has a date"
@@ -160,8 +168,8 @@ def _find_other_day(
         return None
     parties = (report.broker.lei or "", report.investor.lei or "")
     # A correction that names its fill belongs to that fill's trade.
-    if (named := _find_named(connection, report, order, echo)) is not None:
-        if (day := named.terms.trade_date) == own:
+    if named := _list_named(connection, report, echo):
+        if (day := named[0].terms.trade_date) == own:
             return None
         in_force = find_order_notice(connection, parties, order.value, day)
         return OtherDay(day, in_force.sent if in_force else None)
@@ -185,17 +193,12 @@ def _find_other_day(
     return None if today is not None or is_today else OtherDay(day, notice)
 
 
-def _find_named(
-    connection: sqlite3.Connection, report: ExecutionNotice, order: Link, echo: Mapping[str, str]
-) -> ExecutionNotice | None:
-    """Find the latest notice of the same order that a correction names."""
-    if not (name := echo.get(_CORRECTED_EXECUTION)):
-        return None
-    sent = (
-        one for each in find_submissions(connection, name, report.broker.lei or "", report) for one in each
-    )
-    notices = (one for one in sent if isinstance(one, ExecutionNotice))
-    return next((one for one in notices if one.reference == name and order in one.links), None)
+def _list_named(
+    connection: sqlite3.Connection, report: Message, echo: Mapping[str, str]
+) -> list[ExecutionNotice]:
+    """List the notices of the same order that a bust or correction may name, one for each trade date."""
+    orders, name = list_orders(report, LinkKind.BROKER_ORDER), echo.get(_CORRECTED_EXECUTION)
+    return list_cited(connection, report, min(orders), name) if orders and name else []
 
 
 def _find_last_fill(

@@ -20,7 +20,14 @@ from canonical.release.comparison import compare_terms
 from canonical.submission import Submission
 from node.pipeline.history.by_reference import find_pending_submissions, pair_key
 from node.pipeline.history.drafts import find_draft
-from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
+from node.pipeline.history.sides import (
+    find_linked_sides,
+    find_message_records,
+    is_side_agreed,
+    iter_fund_lines,
+    list_linked_ids,
+    load_side,
+)
 
 _PATH = "terms.settlement_date"
 
@@ -31,6 +38,12 @@ def check_repeated_date(connection: sqlite3.Connection, submission: Submission) 
     if not isinstance(message, Confirmation) or message.block is not None or message.replaces:
         return None
     between = pair_key(message)
+    linked = (
+        name for one in message.links for name in list_linked_ids(connection, between, one.kind, one.value)
+    )
+    # An open block may have a thousand confirmations, which are then not read for each further one.
+    if not any(is_side_agreed(connection, name) for name in dict.fromkeys(linked)):
+        return None
     sides = {side.id: side for side in _iter_broker_sides(connection, between, message)}
     if any(not any(compare_terms(side.terms, message.terms)) for side in sides.values()):
         return None

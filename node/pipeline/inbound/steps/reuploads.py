@@ -74,6 +74,11 @@ def may_reuse_reference(client: Client, name: str) -> bool:
     return not (client.format.unmapped or client.mapping(name).parts or client.is_cumulative(name))
 
 
+def may_be_renamed(client: Client, name: str) -> bool:
+    """Return whether a message that a mapping reads may reach the ledger under another reference."""
+    return may_reuse_reference(client, name) or client.is_cumulative(name)
+
+
 def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
     """Turn a re-uploaded trade into a replacement of its earlier version; None if it is unchanged."""
     first = submission.messages[0]

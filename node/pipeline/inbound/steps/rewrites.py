@@ -1,11 +1,20 @@
-"""The ordered list of rewrites applied to a message between parsing and submission."""
+"""The ordered list of rewrites applied to a message between parsing and submission.
+
+To learn why a message was misread, read `REWRITES` at the end of this file. Skip the steps whose `when` does
+not hold for the client (see `traits`). Each other step gets the submission as the one before has left it. The
+first to return a rejection, a reply or None ends the route, and the message is not submitted.
+
+A new step names in `after` the steps that it relies on, and is added to the `after` of those that rely on it.
+A step that copies a submission or queries the store takes the message off the `fast_path`.
+"""
 
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import lru_cache
+from types import MappingProxyType
 from typing import Final, NamedTuple, TypeAlias
 
-from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.facade import Feature, has_feature
 from canonical.guest_ids import is_guest_id
 from canonical.message import ExecutionNotice
@@ -50,6 +59,7 @@ from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
 from node.pipeline.inbound.steps.earlier_formats import with_earlier_format
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
+from node.pipeline.inbound.steps.execution_ids import with_unique_execution
 from node.pipeline.inbound.steps.implied_block import with_implied_block
 from node.pipeline.inbound.steps.late_reports import check_late_report
 from node.pipeline.inbound.steps.link_changes import apply_table_rows
@@ -61,10 +71,10 @@ from node.pipeline.inbound.steps.restated_answers import answer_restated_block
 from node.pipeline.inbound.steps.reuploads import (
     cite_generated_version,
     cite_standing_version,
-    may_reuse_reference,
     rewrite_reupload,
 )
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
+from node.pipeline.inbound.steps.traits import Trait, attests_trades, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 from node.pipeline.tables.identity import IDENTITY
@@ -88,43 +98,71 @@ class RewriteContext(NamedTuple):
 RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
 """The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
 
-Step: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
+RewriteFunction: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
+
+ALL_OTHERS: Final = "all other steps"
+
+
+class Rewrite(NamedTuple):
+    """A step of the inbound route. It runs only if all traits in `when` hold.
+
+    after: the names of the steps that must come before it, or ALL_OTHERS, each with the reason. A test checks
+    them against the order of `REWRITES`, which alone decides.
+    """
+
+    name: str
+    purpose: str
+    apply: RewriteFunction
+    when: tuple[Trait, ...] = ()
+    after: Mapping[str, str] = MappingProxyType({})
 
 
 def apply_rewrites(sent: RewriteContext) -> RewriteResult:
     """Apply all rewrites in order, stopping at the first result that is not a submission."""
-    client, name, submission = sent.client, sent.ready.name, sent.ready.submission
-    traits = {
-        "trust_bank": bool(client.settings.drop_copy),
-        "party": not client.settings.drop_copy,
-        "since_v6": _attests_trades(sent),
-        "before_v6": not _attests_trades(sent),
-        "all_fields": sent.parser.all_fields_known,
-        "shared_block_names": client.format.names_blocks_alike,
-        "unmarked_replacements": not client.format.marks_replacements,
-        "single_funds": client.format.names_blocks_alike or client.may_confirm_singly,
-        "drafts": has_feature(sent.parser.contract, Feature.DRAFTS),
-        "own_format": not client.format.unmapped,
-        "cumulative": client.is_cumulative(name),
-        "versions": may_reuse_reference(client, name),
-        "not_cumulative": not client.is_cumulative(name),
-        "upload": client.restates(name),
-        "ssis": sent.has_book(submission.sender),
-    }
-    for rewrite, *needs in () if sent.ready.is_resend else REWRITES:
-        meant = rewrite(sent, submission) if not needs or all(traits[one] for one in needs) else submission
+    submission = sent.ready.submission
+    if sent.ready.is_resend:
+        return submission
+    traits = find_traits(sent.client, sent.ready.name, sent.parser, has_ssis=sent.has_book(submission.sender))
+    for rewrite in select_rewrites(traits):
+        meant = rewrite.apply(sent, submission)
         if not isinstance(meant, Submission):
             return meant
         submission = meant
     return submission
 
 
-def _attests_trades(sent: RewriteContext) -> bool:
-    return (sent.parser.contract or "").partition(":")[0] in WITH_AGREED_TRADE
+@lru_cache(maxsize=256)
+def select_rewrites(traits: frozenset[Trait]) -> tuple[Rewrite, ...]:
+    """Return the steps that run for messages with these traits, in order."""
+    return tuple(one for one in REWRITES if traits.issuperset(one.when))
 
 
-def _with_store(rewrite: Callable[[sqlite3.Connection, Submission], RewriteResult]) -> Step:
+def _with_store(rewrite: Callable[[sqlite3.Connection, Submission], RewriteResult]) -> RewriteFunction:
     return lambda sent, submission: rewrite(sent.connection, submission)
+
+
+def _choose_relationship(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return with_cited_relationship(sent.connection, submission, sent.parser.directory)
+
+
+def _date_execution_id(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return with_unique_execution(sent.connection, submission, sent.ready.echo)
+
+
+def _drop_filler_reference(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return without_filler_reference(sent.connection, sent.client, sent.parser, submission)
+
+
+def _answer_restated_block(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return answer_restated_block(sent.connection, sent.client, sent.ready, submission)
+
+
+def _answer_withdrawal(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return answer_withdrawal(sent.connection, sent.client.institution.role, sent.ready, submission)
+
+
+def _apply_table_rows(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return apply_table_rows(sent.connection, sent.client, sent.ready, submission, sent.record_ended)
 
 
 def _select_agreed_parts(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -132,30 +170,35 @@ def _select_agreed_parts(sent: RewriteContext, submission: Submission) -> Rewrit
     return submission if scope is None else with_agreed_parts(sent.connection, submission, scope.funds)
 
 
+def _check_funds_held(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_funds_held(sent.connection, sent.client, submission) or submission
+
+
+def _answer_whole_request(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return answer_whole_request(sent.connection, sent.client.name, sent.ready, submission)
+
+
+def _check_consent(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_consent(sent.connection, submission) or submission
+
+
+def _combine_consent(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return combine_consent(sent.connection, sent.client, sent.ready, submission)
+
+
 def _check_blockers(sent: RewriteContext, submission: Submission) -> RewriteResult:
     has_drafts = has_feature(sent.parser.contract, Feature.DRAFTS)
     blocker = find_correction_blocker(
-        sent.connection, submission, cancels_consent=_attests_trades(sent), has_drafts=has_drafts
+        sent.connection,
+        submission,
+        cancels_consent=attests_trades(sent.parser.contract),
+        has_drafts=has_drafts,
     )
     return blocker or submission
 
 
-def _check_citations(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    if (misfit := check_citations(sent.connection, submission, sent.ready.echo)) is None:
-        return submission
-    problem = misfit.problem
-    if not sent.client.format.unmapped:
-        field = find_native_field(sent.client.mapping(sent.ready.name), problem.path)
-        problem = problem.model_copy(update={"field": field or problem.field})
-    return replace(reject_valid_message(sent.client, sent.ready, problem), objections=misfit.objections)
-
-
-def _check_previous(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return check_previous(sent.connection, sent.client, sent.parser, submission) or submission
-
-
-def _check_overtaken(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return check_overtaken(sent.connection, sent.client, sent.ready.name, submission) or submission
+def _check_repeated_date(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_repeated_date(sent.connection, submission) or submission
 
 
 def _cancel_unsubmitted(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -190,8 +233,8 @@ def _add_implied_block(sent: RewriteContext, submission: Submission) -> RewriteR
     )
 
 
-def _add_earlier_format(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return with_earlier_format(sent.connection, sent.client.name, sent.parser, submission, sent.ready.echo)
+def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return mark_acceptances(sent.client, submission)
 
 
 def _apply_ssis(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -211,75 +254,343 @@ def _mark_unapproved(sent: RewriteContext, submission: Submission) -> RewriteRes
     return mark_unapproved(sent.connection, securities, submission, sent.client.institution)
 
 
-REWRITES: Final[tuple[tuple[Step, *tuple[str, ...]], ...]] = (
-    (lambda sent, submission: with_cited_relationship(sent.connection, submission, sent.parser.directory),),
-    (_with_store(expand_aliases),),
-    (
-        lambda sent, submission: without_filler_reference(
-            sent.connection, sent.client, sent.parser, submission
-        ),
-        "unmarked_replacements",
+def _check_late_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_late_report(sent.connection, sent.client, sent.parser.directory, sent.ready) or submission
+
+
+def _add_earlier_format(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return with_earlier_format(sent.connection, sent.client.name, sent.parser, submission, sent.ready.echo)
+
+
+def _link_earlier_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return link_earlier_report(sent.connection, sent.parser, submission, sent.ready.echo)
+
+
+def _check_citations(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    if (misfit := check_citations(sent.connection, submission, sent.ready.echo)) is None:
+        return submission
+    problem = misfit.problem
+    if not sent.client.format.unmapped:
+        field = find_native_field(sent.client.mapping(sent.ready.name), problem.path)
+        problem = problem.model_copy(update={"field": field or problem.field})
+    return replace(reject_valid_message(sent.client, sent.ready, problem), objections=misfit.objections)
+
+
+def _check_previous(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_previous(sent.connection, sent.client, sent.parser, submission) or submission
+
+
+def _check_overtaken(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return check_overtaken(sent.connection, sent.client, sent.ready.name, submission) or submission
+
+
+def _identify_response(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    return identify_response(sent.connection, sent.client, sent.ready, submission)
+
+
+REWRITES: Final = (
+    # The counterparty and the references, by which the later steps look messages up
+    Rewrite(
+        "choose_relationship",
+        "Address a guest or the member that it has become, whichever has the cited message.",
+        _choose_relationship,
     ),
-    (lambda sent, submission: answer_restated_block(sent.connection, sent.client, sent.ready, submission),),
-    (
-        lambda sent, submission: answer_withdrawal(
-            sent.connection, sent.client.institution.role, sent.ready, submission
-        ),
-        "party",
+    Rewrite(
+        "expand_aliases",
+        "Replace the short aliases that a client has received by the full references.",
+        _with_store(expand_aliases),
     ),
-    (
-        lambda sent, submission: apply_table_rows(
-            sent.connection, sent.client, sent.ready, submission, sent.record_ended
-        ),
+    Rewrite(
+        "date_execution_id",
+        "Add the trade date to an ExecID that a report of another day has used.",
+        _date_execution_id,
+        when=(Trait.CUMULATIVE,),
+        after={"choose_relationship": "A reference must be unique for each counterparty."},
     ),
-    (_select_agreed_parts, "trust_bank", "since_v6"),
-    (_with_store(with_first_issue), "trust_bank"),
-    (_with_store(with_affirmed_accounts),),
-    (_with_store(with_block_names), "shared_block_names"),
-    (lambda sent, submission: check_funds_held(sent.connection, sent.client, submission) or submission,),
-    (
-        lambda sent, submission: answer_whole_request(
-            sent.connection, sent.client.name, sent.ready, submission
-        ),
+    Rewrite(
+        "drop_filler_reference",
+        "Take a message as new if it cites an unknown one, and resembles none that is live.",
+        _drop_filler_reference,
+        when=(Trait.UNMARKED_REPLACEMENTS,),
+        after={"choose_relationship": "The live messages are those to that counterparty."},
     ),
-    (_with_store(with_current_lines), "trust_bank"),
-    (lambda sent, submission: check_consent(sent.connection, submission) or submission, "party", "before_v6"),
-    (lambda sent, submission: combine_consent(sent.connection, sent.client, sent.ready, submission),),
-    (_with_store(with_own_block), "before_v6"),
-    (_with_store(with_new_terms), "before_v6"),
-    (_with_store(check_repeated_amendment), "versions"),
-    (_with_store(cite_standing_version), "versions"),
-    (_with_store(cite_generated_version), "not_cumulative", "since_v6"),
-    (_check_blockers,),
-    (lambda sent, submission: check_repeated_date(sent.connection, submission) or submission,),
-    (_cancel_unsubmitted,),
-    (_correct_one_fund,),
-    (_with_store(with_remaining_block), "single_funds"),
-    (_correct_rejected,),
-    (_add_implied_block, "all_fields"),  # a correction that has just become a new message needs its block too
-    (_with_store(with_earlier_names),),
-    (lambda sent, submission: mark_acceptances(sent.client, submission), "party", "all_fields"),
-    (_apply_ssis, "all_fields", "ssis"),
-    (_mark_unapproved, "ssis"),
-    (
-        lambda sent, submission: (
-            check_late_report(sent.connection, sent.client, sent.parser.directory, sent.ready) or submission
-        ),
-        "cumulative",
+    # The message that a response or a table's row is about
+    Rewrite(
+        "answer_restated_block",
+        "Read a reply to a block that the node has restated as one to the messages whose funds it shows.",
+        _answer_restated_block,
+        after={
+            "choose_relationship": "Copies are recorded by counterparty.",
+            "expand_aliases": "A copy is found by its full reference.",
+        },
     ),
-    (_add_earlier_format, "cumulative"),
-    (
-        lambda sent, submission: link_earlier_report(
-            sent.connection, sent.parser, submission, sent.ready.echo
-        ),
-        "cumulative",
+    Rewrite(
+        "answer_withdrawal",
+        "If a replacement's copy begins with a cancellation, let only a rejection of that count.",
+        _answer_withdrawal,
+        when=(Trait.PARTY,),
     ),
-    (_with_store(rewrite_reupload), "upload"),
-    (_check_citations, "party"),
-    (_check_previous, "unmarked_replacements"),
-    (_check_overtaken, "unmarked_replacements"),
-    (_with_store(with_earlier_cancelled), "own_format", "drafts"),
-    # Last, because a resend becomes its original again, which has been rewritten already.
-    (lambda sent, submission: identify_response(sent.connection, sent.client, sent.ready, submission),),
+    Rewrite(
+        "apply_table_rows",
+        "Decide whether a table's rows book, correct, cancel or only repeat a trade.",
+        _apply_table_rows,
+        after={"choose_relationship": "The rows are compared with the trades sent to that counterparty."},
+    ),
+    # Affirmations and consents
+    Rewrite(
+        "select_agreed_parts",
+        "Point the affirmation of a generated confirmation at the agreed funds that it shows.",
+        _select_agreed_parts,
+        when=(Trait.TRUST_BANK, Trait.SINCE_V6),
+        after={"expand_aliases": "The generated confirmation is found by its full reference."},
+    ),
+    Rewrite(
+        "cite_first_issue",
+        "Point the affirmation of a reissued line, such as C1/1002, at the broker's line C1/2.",
+        _with_store(with_first_issue),
+        when=(Trait.TRUST_BANK,),
+    ),
+    Rewrite(
+        "add_affirmed_accounts",
+        "Name the account of a fund that an affirmation cites by a number or a reference.",
+        _with_store(with_affirmed_accounts),
+        after={
+            "answer_restated_block": "The fund is looked up in the broker's own confirmation, not in a copy.",
+            "cite_first_issue": "The broker's confirmation has no line with a reissued number.",
+        },
+    ),
+    Rewrite(
+        "link_block_names",
+        "Link a message to the counterparty's block of the same name.",
+        _with_store(with_block_names),
+        when=(Trait.SHARED_BLOCK_NAMES,),
+        after={"answer_restated_block": "It turns a generated name of a block into the counterparty's own."},
+    ),
+    Rewrite(
+        "check_funds_held",
+        "Reject a trust bank's affirmation of funds that it does not hold.",
+        _check_funds_held,
+        after={
+            "select_agreed_parts": "A generated confirmation would be rejected as unknown.",
+            "cite_first_issue": "A reissued line would be rejected as unknown.",
+        },
+    ),
+    Rewrite(
+        "answer_whole_request",
+        "Read the answers to the copies of a request's funds (J2/1) as one answer to the request (J2).",
+        _answer_whole_request,
+        after={"expand_aliases": "The request is found by its full reference."},
+    ),
+    Rewrite(
+        "renumber_lines",
+        "Give an affirmed line the number that it now has in a matching version before 6.",
+        _with_store(with_current_lines),
+        when=(Trait.TRUST_BANK,),
+        after={
+            "add_affirmed_accounts": "It needs the number that the line has in the broker's message.",
+            "check_funds_held": "It finds the fund by the number in the broker's message too.",
+        },
+    ),
+    Rewrite(
+        "check_consent",
+        "Reject a broker's bare consent to amended figures that a trust bank has to affirm.",
+        _check_consent,
+        when=(Trait.PARTY, Trait.BEFORE_V6),
+        after={"answer_whole_request": "Only a consent that cites the whole request is recognised."},
+    ),
+    Rewrite(
+        "combine_consent",
+        "Merge the responses for a change's funds into one, and wait while a fund's consent is missing.",
+        _combine_consent,
+        after={"add_affirmed_accounts": "The consents are counted by account."},
+    ),
+    Rewrite(
+        "add_own_block",
+        "Restate an investor's allocation with its consent, if the broker states no block.",
+        _with_store(with_own_block),
+        when=(Trait.BEFORE_V6,),
+        after={"combine_consent": "A consent with a block beside it would not wait for the other funds."},
+    ),
+    Rewrite(
+        "add_new_terms",
+        "Restate the sender's block with its consent to new terms, such as another settlement date.",
+        _with_store(with_new_terms),
+        when=(Trait.BEFORE_V6,),
+        after={
+            "combine_consent": "A consent with a block beside it would not wait for the other funds.",
+            "add_own_block": "Only one block is added, and that step's has the new terms and all funds.",
+        },
+    ),
+    # Corrections and cancellations
+    Rewrite(
+        "check_repeated_amendment",
+        "Reject an amendment that comes again after a later one has replaced it.",
+        _with_store(check_repeated_amendment),
+        when=(Trait.REUSED_REFERENCES,),
+    ),
+    Rewrite(
+        "cite_standing_version",
+        "Point a change at its trade's version in force, and number an amendment that reuses a reference.",
+        _with_store(cite_standing_version),
+        when=(Trait.REUSED_REFERENCES,),
+        after={"check_repeated_amendment": "It looks for the reused reference, which this step replaces."},
+    ),
+    Rewrite(
+        "cite_generated_version",
+        "Point a change at the message that an action on the page has put in the place of the cited one.",
+        _with_store(cite_generated_version),
+        when=(Trait.NOT_CUMULATIVE, Trait.SINCE_V6),
+        after={"check_repeated_amendment": "It looks for the reused reference, which this step replaces."},
+    ),
+    Rewrite(
+        "check_blockers",
+        "Reject a change that a pending request or a consent blocks, and say what to do first.",
+        _check_blockers,
+        after={
+            "cite_standing_version": "An amendment with a reused reference would pass as a resend.",
+            "cite_generated_version": "The message in force is checked, not the one that it has replaced.",
+        },
+    ),
+    Rewrite(
+        "check_repeated_date",
+        "Reject a new confirmation that repeats an agreed fund with another settlement date.",
+        _check_repeated_date,
+        after={"drop_filler_reference": "A confirmation that seems to replace another is not checked."},
+    ),
+    Rewrite(
+        "cancel_unsubmitted",
+        "Cancel a message that has not been submitted, instead of submitting the cancellation.",
+        _cancel_unsubmitted,
+        after={"apply_table_rows": "It decides whether a table's rows cancel a trade, and which."},
+    ),
+    Rewrite(
+        "correct_one_fund",
+        "Turn a change that cites one fund of a message into that fund's cancellation and new figures.",
+        _correct_one_fund,
+    ),
+    Rewrite(
+        "add_remaining_block",
+        "State the block that remains when one singly confirmed fund is cancelled.",
+        _with_store(with_remaining_block),
+        when=(Trait.SINGLE_FUNDS,),
+    ),
+    Rewrite(
+        "correct_rejected",
+        "Take the replacement of a rejected or only recorded message as new, unless that doubles a trade.",
+        _correct_rejected,
+        after={"apply_table_rows": "It reads the cited reference, which is cleared here."},
+    ),
+    # Links, marks and settlement details that the sender has left out
+    Rewrite(
+        "add_implied_block",
+        "Tie a one-fund confirmation and its broker's notice together, or else state its block's total.",
+        _add_implied_block,
+        when=(Trait.ALL_FIELDS_KNOWN,),
+        after={
+            "link_block_names": "No total is needed if a link already leads to the investor's block.",
+            "correct_rejected": "A correction that has just become a new message needs its block too.",
+        },
+    ),
+    Rewrite(
+        "keep_earlier_names",
+        "Link a replacement to the replaced references that the counterparty still uses.",
+        _with_store(with_earlier_names),
+        after={"add_implied_block": "It asks whether a confirmation has links, and this step adds some."},
+    ),
+    Rewrite(
+        "mark_acceptances",
+        "Mark whether an affirmation or a consent is a decision, or may be automatic.",
+        _mark_acceptances,
+        when=(Trait.PARTY, Trait.ALL_FIELDS_KNOWN),
+        after={"add_new_terms": "It may turn a response into a consent, which is marked by another rule."},
+    ),
+    Rewrite(
+        "apply_ssis",
+        "Fill in the settlement details that a message omits from its sender's SSIs.",
+        _apply_ssis,
+        when=(Trait.ALL_FIELDS_KNOWN, Trait.HAS_SSIS),
+        after={
+            "add_affirmed_accounts": "The affirmation of one fund gets only that fund's SSI.",
+            "combine_consent": "A merged consent needs the SSIs of all its funds.",
+            "add_new_terms": "A restated allocation needs SSIs too.",
+            "mark_acceptances": "A response's SSIs are shortened to the room that other marks leave.",
+        },
+    ),
+    Rewrite(
+        "mark_unapproved",
+        "Mark details that contradict the sender's SSIs, so that the instructions are held.",
+        _mark_unapproved,
+        when=(Trait.HAS_SSIS,),
+        after={"apply_ssis": "It gives the stated details the roles in which they are compared."},
+    ),
+    # Execution reports and uploads that repeat a trade
+    Rewrite(
+        "check_late_report",
+        "Reject a report whose own time has given it another trade date than its fills have.",
+        _check_late_report,
+        when=(Trait.CUMULATIVE,),
+    ),
+    Rewrite(
+        "add_earlier_format",
+        "Give a report the order format that only its order's earlier reports have stated.",
+        _add_earlier_format,
+        when=(Trait.CUMULATIVE,),
+    ),
+    Rewrite(
+        "link_earlier_report",
+        "Point a report at the notice that it replaces or cancels, or drop it if it adds nothing.",
+        _link_earlier_report,
+        when=(Trait.CUMULATIVE,),
+        after={
+            "correct_rejected": "A correction of a recorded fill would be dropped if no notice exists.",
+            "date_execution_id": "A notice with the report's own reference would pass as the same report.",
+            "check_late_report": "The notice is looked up by the report's trade date.",
+            "add_earlier_format": "It would take a report that has been linked for a correction.",
+        },
+    ),
+    Rewrite(
+        "rewrite_reupload",
+        "Submit a trade that is uploaded again as its next version, or drop it if it is unchanged.",
+        _with_store(rewrite_reupload),
+        when=(Trait.LEGACY_UPLOAD,),
+        after={
+            "apply_ssis": "The trade is compared with its submitted version, which has its SSIs.",
+            "mark_unapproved": "The submitted version has these marks too.",
+        },
+    ),
+    # Checks and marks that need to know what a message finally cites
+    Rewrite(
+        "check_citations",
+        "Reject a message that does not fit the one that it cites, such as a new one that cites a live one.",
+        _check_citations,
+        when=(Trait.PARTY,),
+        after={"link_earlier_report": "A report that replaces the cited notice is not a new message."},
+    ),
+    Rewrite(
+        "check_previous",
+        "Reject a message that still cites an unknown one.",
+        _check_previous,
+        when=(Trait.UNMARKED_REPLACEMENTS,),
+        after={"drop_filler_reference": "A reference that is only a filler is no reason to reject."},
+    ),
+    Rewrite(
+        "check_overtaken",
+        "Reject a new message whose replacement has come first, and was taken as new.",
+        _check_overtaken,
+        when=(Trait.UNMARKED_REPLACEMENTS,),
+        after={"drop_filler_reference": "A message that seems to replace another is not checked."},
+    ),
+    Rewrite(
+        "cancel_earlier_versions",
+        "Let the cancellation of a correction also cancel what that corrects.",
+        _with_store(with_earlier_cancelled),
+        when=(Trait.MAPPED_FORMAT, Trait.DRAFTS),
+        after={"cite_standing_version": "The version in force may be a correction, unlike the cited one."},
+    ),
+    Rewrite(
+        "identify_response",
+        "Tell a resent response from a new one, and reject an acceptance that a rejection has outdated.",
+        _identify_response,
+        after={ALL_OTHERS: "A resend becomes its original again, which has been rewritten already."},
+    ),
 )
-"""Each rewrite, with the traits of client and matching version that it needs: see `apply_rewrites`."""

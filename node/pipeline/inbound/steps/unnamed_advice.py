@@ -1,7 +1,7 @@
-"""Keep an advice of execution that names no block in one trade with the confirmations that name one.
+"""Keep a broker's execution notice (advice) and its confirmations in one trade, if no link ties them.
 
 The matching takes two names for two blocks, and never merges their sides. So whichever comes second gets the
-other's name, if only one block of that deal and price has room for it. The figures are compared as always.
+other's name, if only one block fits. The figures are compared as always.
 """
 
 import sqlite3
@@ -12,16 +12,44 @@ from canonical.contracts.facade import Half, account_key, block_of, link_in, lin
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Confirmation, ExecutionNotice, Kind, Role
 from node.pipeline.history.by_reference import find_pending_submissions, pair_key
-from node.pipeline.history.pending_submissions import find_notices_at_price
-from node.pipeline.history.sides import find_sides_of_day, iter_fund_lines, load_side
+from node.pipeline.history.pending_submissions import find_notices_at_price, find_similar_notices
+from node.pipeline.history.sides import find_sides_of_day, find_similar_sides, iter_fund_lines, load_side
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
 from node.pipeline.inbound.steps.block_totals import list_confirmed_funds
 
 
-def find_advice(
+def list_notices(
+    connection: sqlite3.Connection, confirmation: Confirmation, implied: ExecutionNotice, block: Link | None
+) -> list[tuple[Link, ...]]:
+    """List the notices that a one-fund confirmation may belong to, each as the links that lead to it.
+
+    implied: its figures as a block. block: the broker's name for its block.
+    """
+    # Nothing ties it to other funds, so only a notice of its whole quantity fits, at whatever price.
+    if not confirmation.links:
+        return _list_by_quantity(connection, implied)
+    # It may be one of several funds, so a notice without a name fits if it has its price and room for it.
+    if block and not confirmation.replaces:
+        return [(name,) for name in _list_by_price(connection, confirmation, implied, block)]
+    return []
+
+
+def _list_by_quantity(connection: sqlite3.Connection, implied: ExecutionNotice) -> list[tuple[Link, ...]]:
+    """List the links of the unconfirmed notices of a deal and quantity. A pending one may have none."""
+    on_ledger = [
+        tuple(map(link_in, links_of(side)))
+        for side in find_similar_sides(connection, implied)
+        if side.role is Role.BROKER
+        and not side.agreed
+        and all(statement.source.kind is Kind.EXECUTION_NOTICE for statement in side.statements)
+    ]
+    return [*on_ledger, *(one.links for one in find_similar_notices(connection, implied))]
+
+
+def _list_by_price(
     connection: sqlite3.Connection, confirmation: Confirmation, implied: ExecutionNotice, block: Link
 ) -> tuple[Link, ...]:
-    """Return the names of the advices that a confirmation may belong to. implied: its figures as a block."""
+    """List the references of the unnamed advices with a confirmation's deal and price, and room for it."""
     if find_sides_by_block(connection, pair_key(confirmation), block):
         return ()
     for first, *_ in find_pending_submissions(connection, block.value, implied.broker.lei or "", implied):

@@ -26,6 +26,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, 
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
+from node.pipeline.inbound.steps.cumulative_reports import read_stated_day
 from node.pipeline.tables.keyed_rows import list_unnumbered_keys
 from node.pipeline.terms.code_lookup import try_validate
 
@@ -189,7 +190,10 @@ class MessageInspector:
         )
         order = next((one for one in outline.links if one.startswith(f"{LinkKind.BROKER_ORDER}=")), "")
         order = order if order and client.is_cumulative(item.name) else ""
-        outline = outline.model_copy(update={"content": content, "order": order})
+        day = outline.trade_date
+        if order and outline.is_cancellation and not isinstance(item, UnresolvedMessage):
+            day = read_stated_day(item.echo)  # a bust has no terms
+        outline = outline.model_copy(update={"content": content, "order": order, "trade_date": day})
         if other is not None and (answers := documents[0].get("answers")):
             outline = _with_answered_trade(connection, client, outline, str(answers))
         investor = outline.counterparty if own.role is Role.BROKER else own.lei

@@ -9,6 +9,8 @@ from collections.abc import Sequence
 from canonical.identifiers import LinkKind
 from node.pipeline.history.waiting_messages import MessageOutline, WaitingMessage
 
+_CLIENT_ORDER = f"{LinkKind.CLIENT_ORDER}="
+
 
 def is_resend(new: MessageOutline, old: MessageOutline) -> bool:
     """Return whether a message repeats another's reference, or its place in a multi-part message."""
@@ -22,7 +24,7 @@ def is_withdrawn_by(new: MessageOutline, waiting: WaitingMessage) -> bool:
     old = waiting.outline
     if not new.target or old.is_cancellation or not may_share_counterparty(new, old):
         return False
-    if _is_sibling(new, old) and new.target == old.target:
+    if (_is_sibling(new, old) and new.target == old.target) or _is_other_order(new, old):
         return False
     is_named = new.target in (old.reference, old.group, old.target, waiting.original)
     return is_named and (new.is_cancellation or _has_same_kind(new, old))
@@ -30,14 +32,18 @@ def is_withdrawn_by(new: MessageOutline, waiting: WaitingMessage) -> bool:
 
 def is_later_report(new: MessageOutline, old: MessageOutline) -> bool:
     """Return whether a cumulative report restates or cancels the order of an earlier one."""
-    return new.order == old.order != "" and not old.is_cancellation and _may_share_trade(new, old)
+    if new.order != old.order or not new.order or old.is_cancellation:
+        return False
+    if new.is_cancellation:  # some engines date a bust by its own day
+        return may_share_counterparty(new, old) and not _is_other_order(new, old)
+    return _may_share_trade(new, old)
 
 
 def reuses_reference(new: MessageOutline, old: MessageOutline) -> bool:
     """Return whether a new message has another's reference, but is for other orders."""
     if new.target or new.reference != old.reference or not is_resend(new, old):
         return False
-    kinds = (f"{LinkKind.CLIENT_ORDER}=", f"{LinkKind.BROKER_ORDER}=")
+    kinds = (_CLIENT_ORDER, f"{LinkKind.BROKER_ORDER}=")
     shared = tuple(kind for kind in kinds if any(link.startswith(kind) for link in old.links))
     orders = {link for link in new.links if link.startswith(shared)}
     return bool(orders) and orders.isdisjoint(old.links)
@@ -58,7 +64,7 @@ def would_mix_sets(reader: tuple[str, str], new: MessageOutline, related: Sequen
 def must_follow(new: MessageOutline, waiting: WaitingMessage) -> bool:
     """Return whether a message is about the trade of a waiting one. The parts of a message have no order."""
     old = waiting.outline
-    if not may_share_counterparty(new, old) or _is_sibling(new, old):
+    if not may_share_counterparty(new, old) or _is_sibling(new, old) or _is_other_order(new, old):
         return False
     if not list_references(waiting).isdisjoint(new.cited):
         return True
@@ -71,6 +77,17 @@ def list_references(waiting: WaitingMessage) -> set[str]:
     """Return the references that a waiting message has or names."""
     old = waiting.outline
     return {old.reference, old.group, waiting.original, *old.cited, *old.funds}
+
+
+def _is_other_order(new: MessageOutline, old: MessageOutline) -> bool:
+    """Return whether two execution reports are of different orders. Their ExecIDs may be equal by chance."""
+    if not (new.order and old.order):
+        return False
+    if new.order != old.order:
+        return True
+    # The broker's number may recur on another day.
+    ours, theirs = ({link for link in one.links if link.startswith(_CLIENT_ORDER)} for one in (new, old))
+    return not _may_share_trade(new, old) and bool(ours and theirs) and ours.isdisjoint(theirs)
 
 
 def _is_sibling(new: MessageOutline, old: MessageOutline) -> bool:

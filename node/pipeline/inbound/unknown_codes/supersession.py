@@ -4,6 +4,7 @@ import sqlite3
 from collections.abc import Sequence
 from dataclasses import replace
 
+from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, Kind, Role
 from canonical.submission import Submission
 from node.core.store import raw_table
@@ -22,7 +23,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     list_references,
     may_share_counterparty,
 )
-from node.pipeline.tables.answered_file import split_answers
+from node.pipeline.tables.answered_file import read_answers
 from node.pipeline.tables.keyed_rows import CITING_ROW, covers_rows
 
 
@@ -68,7 +69,7 @@ def list_corrected_rejections(
     other = first.investor if client.institution.role is Role.BROKER else first.broker
     cited, own = replace(cited, counterparty=other.lei or ""), item.echo.get(CONTENT, item.source)
     ended = cited.end_rejected(first.reference, kinds, own, is_overwritten=is_own)
-    if ended and (origin := split_answers(stored)[0].original):
+    if ended and (origin := read_answers(stored).original):
         return [
             one
             for one in ended
@@ -127,7 +128,7 @@ def find_cancelled_notice(connection: sqlite3.Connection, item: object, ended: W
     if not ended.outline.order or not isinstance(item, ParsedSubmission):
         return ""
     first = item.submission.messages[0]
-    notice = find_changed_notice(connection, first) if isinstance(first, Cancellation) else None
+    notice = find_changed_notice(connection, first, item.echo) if isinstance(first, Cancellation) else None
     return notice.reference if notice and notice.sent.terms.trade_date == ended.outline.trade_date else ""
 
 
@@ -167,7 +168,7 @@ def list_ended(
     reports = [one for one in related if is_later_report(new.outline, one.outline)]
     if any(one.outline.reference == new.outline.target for one in reports):
         reports.clear()  # the others are of other days
-    return [
+    ended = [
         one
         for one in related
         if one.raw <= new.raw  # a retried message is older
@@ -180,6 +181,20 @@ def list_ended(
             or (one.raw != new.raw and is_resend(new.outline, one.outline))
         )
     ]
+    return _keep_one_day(new.outline, ended) if new.outline.order and new.outline.is_cancellation else ended
+
+
+def _keep_one_day(bust: MessageOutline, ended: list[WaitingMessage]) -> list[WaitingMessage]:
+    """Keep the reports of the day that a bust means, since their numbers may recur; none if it is unclear."""
+    orders = {link for link in bust.links if link.startswith(LinkKind.CLIENT_ORDER)}
+    for some in (
+        ended,
+        [one for one in ended if one.outline.trade_date == bust.trade_date],
+        [one for one in ended if not orders.isdisjoint(one.outline.links)],
+    ):
+        if len({one.outline.trade_date for one in some}) == 1:
+            return some
+    return []
 
 
 def _are_other_rows(new: WaitingMessage, old: WaitingMessage) -> bool:

@@ -23,6 +23,7 @@ from scenes.trading.journal_cases import (
 )
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes
 from canonical.journal.acceptance import Acceptance, mark_acceptance
 from canonical.journal.conflicts import find_conflicts
@@ -66,9 +67,9 @@ def enter(store, replica, step):
         outcome_table.insert(store, one, canonical_bytes(one), record)
 
 
-def play(store, steps, rules=None, agreed_account=None):
+def play(store, steps, rules=None, agreed_account=None, contract=NEWEST):
     """Return cause and effect of the gravest conflict, if any. No summary may hide it from a reader."""
-    replica, found = Replica(rules=Rules.model_validate(rules or {})), []
+    replica, found = Replica(contract=contract, rules=Rules.model_validate(rules or {})), []
     for step in steps:
         enter(store, replica, step)
     assert store.execute("SELECT 1 FROM outcome WHERE status = 'MAGR'").fetchall()
@@ -94,6 +95,18 @@ def test_sound_business_has_no_conflict(store, name):
 @pytest.mark.parametrize(("cause", "name"), [(cause, name) for cause in HELD for name in HELD[cause]])
 def test_a_contradicted_trade_is_held(store, cause, name):
     assert play(store, HELD[cause][name]) == (cause, "HOLD")
+
+
+@pytest.mark.parametrize(
+    ("contract", "refusal", "cause"),
+    [("matching/8", [answer("broker", "XJ", agreed=False)], "other_figures"), (NEWEST, [], "cancelled")],
+)
+def test_cancelling_an_allocation_releases_no_affirmed_trade_with_other_lines(
+    store, contract, refusal, cause
+):
+    """From matching/9 on, the allocation is no part of that trade, so its cancellation needs no consent."""
+    steps = [allocate(), *affirmed(funds=EVEN), cancel("manager", "J"), *refusal]
+    assert play(store, steps, contract=contract) == (cause, "HOLD")
 
 
 @pytest.mark.parametrize(

@@ -88,21 +88,45 @@ def test_a_requested_record_stays_in_the_cache(connection: Connection, monkeypat
     assert found.get(connection, "a") == Mentions(keys=("a",))
 
 
-def test_large_records_are_not_cached(connection: Connection, monkeypatch: pytest.MonkeyPatch):
-    """Memory stays bounded however many funds the blocks have; a read always gets the latest value."""
-    monkeypatch.setattr(records, "RECENT_MAX", 1)
+LARGE = Mentions(keys=tuple(map(str, range(records.HELD_CHARACTERS_MAX // 4))))
+
+
+def test_only_the_latest_large_records_are_cached(connection: Connection, monkeypatch: pytest.MonkeyPatch):
+    """Memory stays bounded however many funds the blocks have."""
+    monkeypatch.setattr(records, "LARGE_MAX", 2)
     found, asked = MatchStateCache(), list[str]()
-    small = Mentions(keys=("1",))
-    large = Mentions(keys=tuple(map(str, range(records.HELD_CHARACTERS_MAX // 4))))
-    for record in (small, large):
+    for name in "abc":
+        found.change({name: LARGE})
+        found.write(connection)
+    found.write(connection)  # of the next batch
+    connection.set_trace_callback(asked.append)
+    assert [found.get(connection, name) for name in "cbabc"] == [LARGE] * 5
+    assert [statement[-2] for statement in asked if "FROM state" in statement] == ["a", "c"]
+
+
+@pytest.mark.parametrize("later", [Mentions(keys=("1",)), Mentions(keys=(*LARGE.keys, "a")), None])
+@pytest.mark.parametrize("earlier", [Mentions(keys=("2",)), LARGE])
+def test_a_read_gets_the_latest_value_whatever_its_size(
+    connection: Connection, monkeypatch: pytest.MonkeyPatch, earlier: Mentions, later: Mentions | None
+):
+    monkeypatch.setattr(records, "RECENT_MAX", 1)
+    found = MatchStateCache()
+    for record in (earlier, later):
         found.change({"a": record})
         found.write(connection)
+        for other in "bc":  # they displace a small record
+            found.change({other: Mentions(keys=(other,))})
+            found.write(connection)
         assert found.get(connection, "a") == record
-        found.write(connection)  # of the next batch
-        connection.set_trace_callback(asked.append)
-        assert [found.get(connection, "a"), found.get(connection, "a")] == [record, record]
-        connection.set_trace_callback(None)
-    assert sum("FROM state" in statement for statement in asked) == 2
+
+
+def test_a_large_record_is_forgotten_with_the_others(connection: Connection):
+    found = MatchStateCache()
+    found.change({"a": LARGE})
+    found.write(connection)
+    connection.execute("DELETE FROM state")
+    found.forget()
+    assert found.get(connection, "a") is None
 
 
 def test_index_records_are_stored_but_not_attested(connection: Connection):

@@ -18,10 +18,11 @@ pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.starts_at("20
 
 @pytest.fixture(scope="module")
 def clients(tmp_path_factory: pytest.TempPathFactory) -> Iterator[OutageClients]:
-    """The upgraded node, whose custodian's link comes back after the start."""
+    """The upgraded node, whose custodian's link comes back once the upgrade is final."""
     found = unpack_provider(tmp_path_factory.mktemp("conflicts"))
     with Daemon(found.folder, found.environment) as daemon:
         until(lambda: "deliveries_waiting_for_client" in daemon.logged())
+        until(lambda: yakujo("node", "finalize", found.folder).returncode == 0)
         found.unmounted.rename(found.unmounted.with_name("custodian"))
         until(found.is_at_rest)
         yield found

@@ -6,6 +6,7 @@ import stat
 import threading
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,7 @@ from node.core.store.store import (
     read_setting,
     read_store,
     save_setting,
+    settings_matching,
 )
 
 
@@ -167,3 +169,19 @@ def test_a_file_that_is_no_store_is_reported(tmp_path: Path, content: bytes | No
         open_store(path)
     with pytest.raises(StoreError, match=STORE_FILE):
         read_store(path)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "expected"),
+    [
+        ("t/*", ["t/", "t/a", "t/ab", "t/b", "t/\U0010ffff"]),
+        ("t/a", ["t/a"]),
+        ("t/a?", ["t/ab"]),
+        ("t/[ab]", ["t/a", "t/b"]),
+        ("*/ab", ["t/ab", "u/ab"]),
+    ],
+)
+async def test_settings_are_found_by_any_glob_pattern(store: Store, pattern: str, expected: list[str]):
+    for name in ("u/ab", "t/\U0010ffff", "t/b", "t/ab", "t/a", "t/", "t"):
+        await store.write(partial(save_setting, name=name, value="1"))
+    assert list(store.read(partial(settings_matching, pattern=pattern))) == expected

@@ -18,7 +18,7 @@ MOVED = replace(BLOCK, funds={FIRST: LARGE - 100, SECOND: SMALL + 100})
 async def test_an_overruled_allocation_and_its_resend_get_both_quantities(tmp_path, kind, client, text):
     async with open_desks(tmp_path) as desks:
         await desks.state(INVESTOR, kind, "M1")
-        await desks.state(BROKER, "AS", "C1", block=MOVED)
+        await desks.state(BROKER, "AS", "C1", block=MOVED, allocation="M1")
         await desks.accept(INVESTOR, "AU", "", "C1/1")
         answers = [await desks.accept(INVESTOR, "AU", "", "C1/2"), await desks.state(INVESTOR, kind, "M1")]
         assert desks.statuses() == ["MAGR"]
@@ -27,7 +27,7 @@ async def test_an_overruled_allocation_and_its_resend_get_both_quantities(tmp_pa
 
 
 async def test_an_overruled_mt514_is_never_matched(tmp_path):
-    async with open_desks(tmp_path) as desks:
+    async with open_desks(tmp_path, contract="matching/8") as desks:  # later, only a cited one is overruled
         for fund in BLOCK.funds:
             await desks.state(INVESTOR, "MT514", f"M{fund}", fund=fund)
         await desks.state(BROKER, "AS", "C1", block=MOVED)

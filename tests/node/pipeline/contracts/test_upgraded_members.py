@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from scenes.ledger.versions import BY_NAME, activate, vote
 from scenes.nodes.scene import Node, Scene, running
+from scenes.nodes.upgrades import finalize_all
 from scenes.releases import released_members as trades
 from scenes.releases.released_members import CANCEL, REPLACE, build_members, list_instructions, send
 from scenes.releases.released_nodes import RELEASED, unpacked
@@ -46,7 +47,7 @@ def list_new_statuses(node: Node) -> list[str]:
 )
 async def test_all_trades_go_on_and_no_instruction_repeats(archive: Path, tmp_path: Path):
     async with running(await unpack_members(archive, tmp_path)) as scene:
-        await scene.settled()
+        await finalize_all(scene)
         await vote(scene, activate(BY_NAME["matching/6"]), "sp1", "sp3")
         assert [node.link.sent for node in scene.nodes.values()] == [[], [], []]
 

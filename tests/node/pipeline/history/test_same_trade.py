@@ -6,7 +6,7 @@ from decimal import Decimal
 
 import pytest
 
-from node.pipeline.history.same_trade import compare_trades, may_be_among
+from node.pipeline.history.same_trade import compare_trades, may_be_among, may_repeat
 from node.pipeline.history.trade_outline import (
     OutlinedFund,
     TradeOutline,
@@ -147,3 +147,32 @@ def test_any_malformed_value_can_be_outlined_and_stored(value):
     }
     outline = read_outline("BROKER", [document])
     assert (outline.names, load_outlines(echo_outlines([outline]))) == (("A1",), (outline,))
+
+
+UNNAMED, DEARER = {"orders": ()}, {"price": 21}
+SHARES_F2 = {"quantity": 900, "funds": funds(("F1", 700), ("F2", 200))}
+
+
+@pytest.mark.parametrize(
+    ("booked", "later", "expected"),
+    [
+        ({}, UNNAMED | DEARER, True),
+        ({}, {"orders": ("client_order=O2",)}, False),
+        ({}, {"kinds": ("execution_notice",)}, False),
+        ({}, {"trade_date": NEXT_DAY}, False),
+        ({}, {"quantity": 150, "funds": funds(("F1", 50), ("F2", 100))}, True),
+        ({}, LARGER | DEARER, False),
+        ({}, LARGER | UNNAMED, False),
+        ({"price": None}, LARGER, False),
+        ({}, UNNAMED | ONE_FUND, True),
+        ({}, SHARES_F2 | DEARER, True),
+        ({}, SHARES_F2 | DEARER | UNNAMED, False),
+        (ONE_FUND, ONE_FUND | {"funds": funds(("F2", 100))}, False),
+        ({"trade_date": None}, UNNAMED | {"settlement_date": NEXT_DAY}, True),
+        ({"trade_date": None}, UNNAMED | DEARER, False),
+        ({"quantity": None}, LARGER | UNNAMED, True),
+        ({"trade_date": None, "side": "", "price": None}, {}, False),
+    ],
+)
+def test_a_new_trade_may_repeat_a_corrected_one(booked, later, expected):
+    assert may_repeat(replace(STOPPED, **booked), replace(LATER, **later)) == expected

@@ -79,7 +79,7 @@ async def test_cancelling_a_funds_correction_cancels_the_fund(
 
 async def test_a_bare_consent_reopens_the_trade_until_the_broker_cancels_its_fund(tmp_path):
     """The block keeps its quantity, since matching/8 counts the cancelled correction as a reallocation."""
-    async with open_desks(tmp_path) as desks:
+    async with open_desks(tmp_path, contract="matching/8") as desks:
         await agree(desks)
         await desks.send(INVESTOR, "MT514", write_change("RD2", REPLACE, "AD2"))
         await desks.send(INVESTOR, "MT514", write_change("XD2", CANCEL, "RD2"))
@@ -89,6 +89,19 @@ async def test_a_bare_consent_reopens_the_trade_until_the_broker_cancels_its_fun
         assert desks.queue(INVESTOR)
         await desks.state(BROKER, "AK", "ZD2", block=AGREED, fund="D2", action=CANCEL, earlier="CD2")
         assert desks.statuses() == ["MAGR"]
+
+
+async def test_a_bare_consent_cancels_only_the_corrected_fund(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        await agree(desks)
+        await desks.send(INVESTOR, "MT514", write_change("RD2", REPLACE, "AD2"))
+        await desks.send(INVESTOR, "MT514", write_change("XD2", CANCEL, "RD2"))
+        await desks.accept(BROKER, "P", "", "XD2")
+        assert desks.statuses() == ["MAGR"]
+        assert list_cancelled(desks) == [[NETS["D2"]]] * 2
+        await desks.state(BROKER, "AK", "ZD2", block=AGREED, fund="D2", action=CANCEL, earlier="CD2")
+        assert desks.statuses() == ["MAGR"]
+        assert list_cancelled(desks) == [[NETS["D2"]]] * 2
 
 
 async def test_the_agreed_figures_sent_again_keep_the_fund(tmp_path):

@@ -169,9 +169,11 @@ async def test_a_fix_client_gets_the_result_of_a_consent_under_its_own_message(s
         before = len(list_delivered_texts(scene.sp2, "fix"))
         await scene.sp2.arrives("fix", taken("B-4", "0"))
         await scene.settled()
-        [ended] = list_delivered_texts(scene.sp2, "fix")[before:]
+        *copies, ended = list_delivered_texts(scene.sp2, "fix")[before:]
         assert "|70=A-1|" in ended
         assert "CANA" in ended
+        assert copies
+        assert all("|755=B-4|" in one or "|664=B-4/" in one for one in copies)
 
 
 async def test_a_replacement_allocation_keeps_the_reference_that_the_broker_knows(scene: Scene):

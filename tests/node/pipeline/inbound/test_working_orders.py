@@ -1,6 +1,7 @@
 """A working order's totals hold the trade that a bust or correction leaves uncovered."""
 
 import json
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
@@ -11,6 +12,7 @@ from scenes.nodes.desk_scene import BLOCK, Desks, open_desks
 from scenes.nodes.network_setup import BROKER, INVESTOR
 
 from node.pipeline.publishing.capabilities import Announcement, Capability
+from node.pipeline.trade_notes.objections import has_order_totals
 
 FUND = next(iter(BLOCK.funds))
 BOOKED = replace(BLOCK, funds={FUND: 700}, price=1000, buys=True)
@@ -103,6 +105,14 @@ async def test_a_booking_is_held_unless_the_changed_order_covers_it(tmp_path: Pa
         )
 
 
+@pytest.mark.parametrize(("reports", "is_closed"), [([FILL], False), ([FILL, VOID], True)])
+async def test_only_published_totals_close_the_way_back(tmp_path: Path, reports, is_closed):
+    async with open_desks(tmp_path) as desks:
+        await desks.send(BROKER, "8", *reports)
+        with closing(desks.node.reading()) as connection:
+            assert has_order_totals(connection) is is_closed
+
+
 async def test_a_later_fill_releases_the_trade_and_no_fill_reaches_the_matching(tmp_path: Path):
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", FILL)
@@ -146,7 +156,7 @@ async def test_only_a_bust_that_leaves_a_booking_uncovered_is_rejected(
     names = sorted(set(Capability) - (set() if has_capability else {Capability.ORDER_TOTALS}))
     async with open_desks(tmp_path) as desks:
         await book(desks)
-        with patch("node.pipeline.publishing.capabilities.queue_public"):
+        with patch("node.pipeline.publishing.upgrade_state.queue_public"):
             announced = json.dumps(Announcement(names, 10_000, 0))
             desks.node.change("UPDATE setting SET value = ? WHERE name = 'capabilities/sp1'", announced)
             answers = await desks.send(BROKER, "8", bust("E2", 200, done, price=price))

@@ -17,10 +17,13 @@ async def send_funds(desks: Desks, firm: str, kind: str, name: str, **changes) -
     return await desks.send(firm, kind, *messages)
 
 
-@pytest.mark.parametrize(("order", "action"), [("ORDER2", "0"), ("ORDER1", "1")])
-async def test_an_order_number_tells_a_separate_block_from_a_rebooking(tmp_path, order, action):
+@pytest.mark.parametrize(
+    ("version", "order", "action"),
+    [("matching/8", "ORDER2", "0"), ("matching/8", "ORDER1", "1"), ("matching/9", "ORDER1", "0")],
+)
+async def test_a_separate_block_is_told_from_a_rebooking(tmp_path, version, order, action):
     """AllocTransType (71) is 0 for a new block, and 1 for a replacement. No instruction changes yet."""
-    async with open_desks(tmp_path) as desks:
+    async with open_desks(tmp_path, contract=version) as desks:
         await send_funds(desks, INVESTOR, "MT514", "A", block=FIRST)
         await send_funds(desks, BROKER, "AK", "C", block=FIRST, allocation="AD1")
         for fund in FIRST.funds:

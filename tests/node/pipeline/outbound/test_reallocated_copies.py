@@ -2,8 +2,6 @@
 
 import asyncio
 import re
-import sqlite3
-from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,8 +13,6 @@ from simulated_desks import DESK_CLIENTS
 
 from adapters.origin_marks import REJECTS
 from canonical.message import Kind
-from node.core.store.reversal import revert_tables
-from node.core.store.store import STORE_FILE
 from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand, queue_request
 from node.pipeline.clients.client import Client
 from node.pipeline.history.held_copies import CopyRecords
@@ -556,17 +552,6 @@ async def test_a_rejected_restated_block_is_mapped_again(tmp_path: Path, monkeyp
             "1600",
         ]
         assert b"mended" in resent.raw
-
-
-async def test_a_downgrade_leaves_only_the_references_of_messages(tmp_path: Path):
-    async with open_desks(tmp_path) as desks:
-        for message in (*allocate("A", OLD), cancel("A")[1]):
-            await desks.send(INVESTOR, "MT514", message)
-    with closing(sqlite3.connect(desks.node.folder / STORE_FILE)) as connection:
-        query = "SELECT DISTINCT kind GLOB 'held copy*' FROM reference ORDER BY 1"
-        assert connection.execute(query).fetchall() == [(0,), (1,)]
-        revert_tables(connection)
-        assert connection.execute(query).fetchall() == [(0,)]
 
 
 @pytest.mark.parametrize(("accepted", "instructed"), [("B-2", NEW_INSTRUCTIONS), ("B-1", OLD_INSTRUCTIONS)])

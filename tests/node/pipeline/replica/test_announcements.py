@@ -11,6 +11,7 @@ from scenes.messages.native_messages import amended, response
 from scenes.nodes.inline_workers import ALONE, build_worker_factory
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.scene import Node, Scene, in_folder, running, two_nodes
+from scenes.nodes.upgrades import finalize
 from scenes.settlement.instructed_custodians import agreed, custodian, status
 
 from node.core.ledger.entry import _DECODERS as DECODERS
@@ -43,6 +44,9 @@ async def test_a_member_that_upgrades_last_learns_what_its_earlier_release_skipp
     finally:
         await scene.sp1.stop()
     async with running(scene):
+        await scene.settled()
+        assert lacking(scene.sp1) == lacking(scene.sp2) == ["sp2", "sp3"], "its upgrade is not final"
+        assert (await finalize(scene.sp2)).done
         await scene.settled()
         assert lacking(scene.sp1) == lacking(scene.sp2) == ["sp3"]
         head = scene.sp1.head()

@@ -25,6 +25,7 @@ from scenes.trading.trades import message
 from adapters.mapping.rules import MappingFile
 from adapters.messages import TEXTS
 from canonical.conditions import CarriedField, Conditions, get_carried, overlay_conditions
+from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.message import MESSAGE, Message
 from canonical.settlement.annotations import list_settlements, read_annotations, with_settlements
@@ -76,11 +77,11 @@ def nested(bic: str) -> str:
     return f"539=1|524={bic}|525=B|538=21"
 
 
-def read_last(sender: str | Client, raw: bytes, contract: str = "matching/8") -> Message:
+def read_last(sender: str | Client, raw: bytes, contract: str = NEWEST) -> Message:
     return read(sender, raw, contract).submission.messages[-1]
 
 
-def build_scene(folder: Path, contract: str = "matching/8", **rules) -> Scene:
+def build_scene(folder: Path, contract: str = NEWEST, **rules) -> Scene:
     """Build a broker and an asset manager on FIX, each with its own node and an MT custodian."""
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, contract=contract, **rules)
     for node, lei in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):

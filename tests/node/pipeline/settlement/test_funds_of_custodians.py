@@ -73,10 +73,8 @@ async def test_the_cancellation_goes_to_the_custodian_that_was_instructed(scene:
     [
         ({"first": ["F1"], "second": ["F2"]}, []),
         ({"first": []}, []),
-        (
-            {"first": [], "second": ["F2"]},
-            ["first and second are both instructed for F2, which would settle"],
-        ),
+        ({"first": [], "second": ["F2"]}, []),
+        ({"first": [], "second": []}, ["first and second both cover F1, F2, whose instructions may be held"]),
         ({"first": ["F1"], "second": ["F3"]}, ["no custodian's file names F2 under `funds`"]),
     ],
 )

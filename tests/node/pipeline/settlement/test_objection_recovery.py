@@ -59,7 +59,7 @@ async def test_a_firm_answers_for_itself_if_the_objectors_provider_may_not_know(
         offered = (await firms.call(BROKER, "get_acts", f"CONFIRM-{HELD}"))["further_acts"]
         assert all(one["act"] != "confirm_figures" for one in offered)
 
-        with patch("node.pipeline.publishing.capabilities.queue_public"):
+        with patch("node.pipeline.publishing.upgrade_state.queue_public"):
             firms.nodes[BROKER].change(
                 "UPDATE setting SET value = ? WHERE name = 'capabilities/sp2'", announced
             )

@@ -17,6 +17,7 @@ from scenes.nodes.inline_workers import build_worker_factory
 from scenes.nodes.network_setup import BROKER, INVESTOR, keys_of
 from scenes.nodes.scene import Node, Scene, running, until
 from scenes.nodes.standby_hosts import Connection, enabled, take_over, two_hosts
+from scenes.nodes.upgrades import finalize_all
 from scenes.settlement.custodians import custodian_settings
 from scenes.settlement.instructed_custodians import agreed, list_sent_to, settled, status
 from scenes.settlement.settlement_views import confirmation, with_custodian
@@ -211,7 +212,7 @@ async def test_a_later_provider_gets_every_answer_once_it_can_read_them(tmp_path
             with open_reader(scene.sp2) as view, pytest.raises(SetupError, match="sp3 cannot read"):
                 build_handover(view, ring, INVESTOR, "sp3")
         await restarted(scene.sp3)
-        await scene.settled()
+        await finalize_all(scene)
         with open_reader(scene.sp2) as view:
             history = build_handover(view, ring, INVESTOR, "sp3")
         await publish_entries(scene, scene.sp2, *history)
@@ -312,7 +313,11 @@ async def skip_pack_and_upgrade(standby, active) -> None:
             yield sequence, block
 
     standby.ledger.restore()
-    with patch.dict(DECODERS), patch.object(standby.ledger, "read", read_up_to_pack):
+    with (
+        patch.dict(DECODERS),
+        patch.object(standby.ledger, "read", read_up_to_pack),
+        patch("node.pipeline.replica.entry_applier.record_unreadable"),  # 0.8.0 keeps no such record
+    ):
         del DECODERS[PACK]
         await standby.start()
         await until(lambda: standby.head().sequence == last)

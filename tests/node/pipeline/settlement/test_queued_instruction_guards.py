@@ -90,11 +90,15 @@ OUTDATED = "stays, withdrawn outdated"
         "two_providers old_release_elsewhere busted cancelling": "leaves",
         "two_providers old_release_elsewhere bust_requested": "stays",
         "old_release_at_broker bust_requested": OUTDATED,
-        # This node's own announcement is on its way.
+        # This node's upgrade is not final.
         "old_release": "leaves",
-        "old_release busted cancelling": "stays",
+        "old_release busted cancelling": "leaves",
         "old_release bust_requested": "stays",
-        "two_providers old_release old_release_elsewhere busted cancelling": "leaves",
+        # It is final, and the announcement is on its way.
+        "old_release finalizing": "leaves",
+        "old_release finalizing busted cancelling": "stays",
+        "old_release finalizing bust_requested": "stays",
+        "two_providers old_release finalizing old_release_elsewhere busted cancelling": "leaves",
     }
 )
 def test_a_queued_instruction_leaves_only_if_it_would_be_released_now(facts, expected):

@@ -2,6 +2,7 @@
 
 import json
 import re
+from datetime import date
 
 import pytest
 from lxml import etree
@@ -11,10 +12,10 @@ from scenes.nodes.running_node import yakujo
 
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import load_settings
-from node.operations.enrolment.first_data import propose_first_data
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.stage import RehearsalStage
+from node.pipeline.ssis.ssi_lists import SsiListReader
 
 pytestmark = pytest.mark.heavy
 FIRST = shared_folder("conf") / "samples" / "first"
@@ -48,15 +49,8 @@ def play_day(folder, write) -> tuple[list[list[str]], list[str]]:
     instructions, answers = [], []
     with plan.run(Assumptions(plan).clients) as run:
         for firm, name in ((plan.firm, "manager"), (plan.counterparties[0], "broker")):
-            *_, ssis = propose_first_data(
-                firm.model_copy(update={"identity_key": ""}),
-                FIRST / "funds.csv" if firm is plan.firm else None,
-                FIRST / f"{name}-ssis.csv",
-                "Clerk",
-                print,
-                {"ssis": [], "funds": []},
-            )
-            run.change_standing_data(firm.lei, ssis.details)
+            reader = SsiListReader(str, date(2000, 1, 1))
+            run.change_standing_data(firm.lei, reader.read_details(FIRST / f"{name}-ssis.csv"))
         link, stage = Link(plan, run), RehearsalStage(plan, run)
         for one in files:
             link.send(write(one))

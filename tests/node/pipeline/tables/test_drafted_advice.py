@@ -87,7 +87,7 @@ def test_the_rehearsal_passes_no_change_without_a_key(tmp_path):
     (sample := tmp_path / "day.csv").write_bytes(as_csv(trade(None)))
     yakujo("init", node := tmp_path / "sp1")
     done = yakujo("client", "add", "desk", node, "--sample", sample, "--institution", MANAGER)
-    assert "Not possible by file: 7 cases" in done.stdout, done.stdout + done.stderr
+    assert "Go-live cases: 4 of 11 pass" in done.stdout, done.stdout + done.stderr
     assert next(node.rglob("*.html")).read_text().count("Not by file") == 7
 
 

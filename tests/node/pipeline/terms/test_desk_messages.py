@@ -315,6 +315,8 @@ def test_an_own_layout_names_a_security_by_cusip():
     [
         ("150=F|39=1|151=4000", "silent"),
         ("150=3|39=3|151=4000|59=1|425=0", "silent"),
+        ("150=4|39=4|151=0|59=1|425=0|426=0", "silent"),
+        ("150=C|39=C|59=1|425=0", "silent"),
         ("150=3|39=3|151=4000|59=1|425=400|426=50", 400),
         ("150=3|39=3|151=4000", 1000),
         ("150=3|39=3|151=4000|59=1", "rejected"),  # 14 may cover several days
@@ -325,3 +327,27 @@ def test_only_listed_execution_reports_pass_without_an_answer(fields, outcome):
     result = read("fix44/8", fix_bytes(f"35=8|37=R|17=E|{TERMS}|48={APPLE}|22=4|14=1000|6=50|{fields}|"))
     otherwise = "rejected" if result.problems else "silent"
     assert (result.messages[0].block.quantity if result.messages else otherwise) == outcome
+
+
+@pytest.mark.parametrize(
+    ("name", "change"),
+    [("fix44/8", "150=G"), ("fix44/8", "150=H"), ("fix42/8", "20=1|150=1"), ("fix42/8", "20=2|150=3")],
+)
+@pytest.mark.parametrize(
+    ("fields", "quantities"),
+    [
+        ("39=3|151=4000", [1000]),
+        ("39=3|151=4000|59=1|425=400|426=50", [400]),
+        ("39=3|151=4000|59=1", []),  # 14 may cover several days
+        ("39=3|151=4000|59=1|425=0", []),
+        ("39=1|151=4000|59=1|425=0", []),
+        ("39=6|151=4000|59=1|425=0", []),
+        ("39=4|151=0|59=1|425=0", []),
+    ],
+)
+def test_a_change_of_a_fill_is_used_or_rejected_after_the_days_end(name, change, fields, quantities):
+    terms = TERMS if name == "fix44/8" else TERMS.replace("453=1|448=ASMGJPJT|447=B|452=9", "109=ASMGJPJT")
+    body = f"35=8|37=R|17=E|19=D|{terms}|48={APPLE}|22=4|14=1000|6=50|{change}|{fields}|"
+    result = read(name, fix_bytes(body, f"FIX.4.{name[4]}"))
+    assert [one.block.quantity for one in result.messages] == quantities
+    assert len(result.problems) == (not quantities)

@@ -135,7 +135,7 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
         "nothing explains the broker's figure",
         differing("2849", "2845", ((), AS_AGREED)),
         "you they",
-        "Consumption tax: Example Securities' does not follow the agreed rules.",
+        "Consumption tax: Example Securities' figure does not follow the agreed rules.",
         "消費税: Example Securitiesの金額が合意済みの規則による計算と不一致",
     ),
     (

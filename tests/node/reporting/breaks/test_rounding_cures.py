@@ -104,6 +104,66 @@ def test_another_fee_has_no_cure(rules, broker, manager):
     assert (result.status, find_rounding(result)) == ("MISM", ())
 
 
+def match_francs(rules, broker, manager, currency="CHF"):
+    """Match 1,000 shares at 30.05. Each side's charges are 30.05 of commission, unless it says otherwise."""
+    replica = Replica(stored=True, rules=rules)
+    for lei, build, charges in ((INVESTOR, figures, manager), (BROKER, report, broker)):
+        step = build("M", [f"A 1000 commission=30.05 tax=0 {charges}"], price="30.05", currency=currency)
+        outcomes = replica.apply(submission(lei, *map(message, step.messages)))
+    return outcomes[-1].model_copy(update={"contract": NEWEST})
+
+
+SWISS_TARIFF = {
+    "commission": {"tariffs": [{"bands": [{"rate": "0.001"}]}]},
+    "fees": [{"kind": "stamp", "rate": "0.00075"}],  # 22.5375 francs
+}
+
+
+@pytest.mark.parametrize("rules", [Rules(), Rules.model_validate(SWISS_TARIFF, strict=False)])
+@pytest.mark.parametrize(
+    ("broker", "manager"),
+    [
+        ("stamp=22.55", "stamp=22.53"),
+        ("stamp=22.53", "stamp=22.50"),
+        ("stamp=22.55", "other=22.53"),
+        ("stamp=22.55 exchange=1.50", "stamp=22.53 exchange=1.48"),
+        ("tax=2.45", "tax=2.43"),
+        ("commission=18.05", "commission=18.03"),
+        ("commission=18.00 tax=1.40 stamp=22.50", "commission=18.04 tax=1.44 stamp=22.54"),
+        ("stamp=22.53 net=30102.60", "stamp=22.53 net=30102.58"),
+    ],
+)
+def test_five_centimes_are_rounding_in_every_charge(rules, broker, manager):
+    found = find_rounding(result := match_francs(rules, broker, manager))
+    assert (result.status, bool(found)) == ("MISM", True)
+    term = build_rounding_term(rules, ["CHF"], with_fees=True, seen=found)
+    cured = apply_cure(rules, RuleCure((*found, *term)))
+    assert match_francs(cured, broker, manager).status == "MAGR"
+    assert match_francs(cured, "stamp=22.55", "stamp=22.50").status == "MISM"
+
+
+@pytest.mark.parametrize(
+    ("broker", "manager", "currency"),
+    [
+        pytest.param("stamp=22.55", "stamp=22.53", "EUR", id="another currency"),
+        pytest.param("stamp=22.55", "stamp=22.50", "CHF", id="a whole coin"),
+        pytest.param("stamp=22.54", "stamp=22.52", "CHF", id="neither is rounded"),
+        pytest.param("stamp=22.54", "other=22.52", "CHF", id="neither is rounded, under another label"),
+        pytest.param("tax=0.02", "tax=0", "CHF", id="a charge that one firm lacks"),
+    ],
+)
+def test_another_difference_of_centimes_is_no_rounding(broker, manager, currency):
+    result = match_francs(Rules(), broker, manager, currency)
+    assert (result.status, find_rounding(result)) == ("MISM", ())
+
+
+def test_five_centimes_in_one_charge_widen_the_term_for_all_charges_in_francs():
+    found = find_rounding(match_francs(Rules(), "stamp=22.55", "stamp=22.53"))
+    term = build_rounding_term(Rules(), ["CHF", "EUR"], with_fees=True, seen=found)
+    commissions = {one.currency: str(one.limit) for one in term if one.field == "commission"}
+    assert commissions == {"CHF": "0.04", "EUR": "0.01"}
+
+
 @pytest.mark.parametrize("net", ["EXCT", {"code": "MNMX", "below": 5, "above": 0}])
 def test_a_cure_leaves_other_currencies_alone_and_can_be_withdrawn(net):
     rules = Rules.model_validate({"currency": "JPY", "compare": {"fund": {"net": net}}}, strict=False)

@@ -8,6 +8,7 @@ from unittest.mock import patch
 
 import pytest
 import pytest_asyncio
+from lxml import html
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scenes.nodes.scene import PACE, in_folder, running, until
@@ -89,14 +90,20 @@ class Trade:
             self.link, {"affirmation": f"U{answers}", "answers": answers, "affirmed": True, **more}
         )
 
+    @property
+    def linked(self):
+        """Links with which a confirmation is about the allocation, whatever its figures."""
+        return {"client_order": f"O{self.number}", "common": f"C{self.number}"}
+
     async def cancel(self):
         """Cancel the allocation."""
         await self.send(self.link, {"cancellation": f"X{self.number}", "cancels": f"J{self.number}"})
 
-    async def overrule(self, **own):
+    async def overrule(self, *, is_linked=False, **own):
         """Allocate other figures, and affirm the broker's."""
-        await self.allocate(**own)
-        await self.confirm()
+        links = {"links": self.linked} if is_linked else {}
+        await self.allocate(**links, **own)
+        await self.confirm(**links)
         await self.affirm()
 
     def instructed(self):
@@ -120,10 +127,11 @@ class Trade:
         return [one for one in items if one.trade and one.trade.id == trade]
 
 
-async def test_both_sides_wait_until_the_firm_confirms_the_agreed_figures(scene, firms):
+@pytest.mark.parametrize(("is_linked", "status"), [(True, "mismatched"), (False, "unmatched")])
+async def test_both_sides_wait_until_the_firm_confirms_the_agreed_figures(scene, firms, is_linked, status):
     trade = Trade(scene)
-    await trade.overrule(less=10)
-    assert (trade.instructed(), trade.answer()["status"]) == ([], "mismatched")
+    await trade.overrule(less=10, is_linked=is_linked)
+    assert (trade.instructed(), trade.answer()["status"]) == ([], status)
     [ours], [theirs] = trade.items(firms[INVESTOR]), trade.items(firms[BROKER])
     for item in (ours, theirs):
         [line] = item.conflict.lines
@@ -157,7 +165,7 @@ async def test_only_the_firms_answer_overrules_side_or_security(scene, firms, li
 @pytest.mark.parametrize(("link", "items"), [("released", 1), ("deliberate", 0)])
 async def test_other_links_accept_by_affirming(scene, firms, link, items):
     trade = Trade(scene, link)
-    await trade.overrule(less=10)
+    await trade.overrule(less=10, is_linked=True)
     assert trade.instructed() == ["NEWM", "NEWM"]
     assert len(trade.items(firms[INVESTOR])) == items
     answer = trade.answer()
@@ -167,8 +175,8 @@ async def test_other_links_accept_by_affirming(scene, firms, link, items):
 
 async def test_a_client_cannot_mark_its_own_affirmation(scene):
     trade = Trade(scene)
-    await trade.allocate(less=10)
-    await trade.confirm()
+    await trade.allocate(less=10, links=trade.linked)
+    await trade.confirm(links=trade.linked)
     await trade.affirm(remarks='YKJO/["own_condition","affirmations","staff",null,[]]')
     assert (trade.instructed(), trade.answer()["status"]) == ([], "mismatched")
 
@@ -284,6 +292,8 @@ async def test_every_contradicting_message_is_shown_and_the_trades_own_comes_fir
             (other, False, str(trade.quantity + 7)),
         ]
         assert item.conflict.reference == own
+        links = html.fromstring(page).xpath("//section//a[. = $name]/@href", name=other)
+        assert links == ([f"/trades/{firm.trade(other).trade}"] if lei == INVESTOR else [])
         assert f"in {own}. There is also a conflict about {other}. Your instructions" in item.title.en
         assert 0 < page.index(f">{trade.quantity - 10:,}<") < page.index(f">{trade.quantity + 7:,}<")
         assert [f"{one:,}" in page for one in nets] == [lei == INVESTOR] * 2
@@ -354,7 +364,7 @@ async def test_an_approval_covers_what_was_proposed(scene, firms, rule):
 
 async def test_the_firm_can_ask_for_its_own_figures(scene, firms):
     trade, broker = Trade(scene), firms[BROKER]
-    await trade.overrule(less=10)
+    await trade.overrule(less=10, is_linked=True)
     assert MINE not in (await broker.open(trade.name))[1]
     assert await firms[INVESTOR].press(trade.name, MINE) == "done"
     [consent] = (one for one in (await broker.api("GET", trade.name))["acts"] if one["act"] == "consent")

@@ -20,7 +20,7 @@ async def click_through(browser, firm, name, button, **window):
     await firm.scene.settled()
     await firm.page.look()
     async with signed_in(browser, firm.page, name, **window) as tab:
-        await tab.locator("#cures a").click()
+        await tab.locator("#cures li > a").click()
         await tab.locator("[name=not_instructed]").first.check()
         text = await tab.locator("main").inner_text()
         assert await tab.evaluate("document.documentElement.scrollWidth <= innerWidth")

@@ -58,6 +58,16 @@ async def test_public_routes_show_nothing_of_a_trade(page: Page):
     assert {route.path for route in page.site.routes() if route.is_open} == OPEN
 
 
+async def test_a_node_has_no_route_or_word_of_the_demos_tour(page: Page):
+    assert [route.path for route in page.site.routes() if "tour" in route.path] == []
+    browser = page.browser()
+    await browser.sign_in(page.sign_ins, "tanaka")
+    for path, status in (("/", 200), ("/trades/A1", 200), ("/tour", 404), ("/static/tour.js", 404)):
+        shown = await browser.get(path)
+        assert shown.status == status, path
+        assert not re.search(r"\btour\b", shown.text, re.IGNORECASE), path
+
+
 async def test_a_user_who_has_not_signed_in_is_sent_to_do_so(page: Page):
     stranger, gone = page.browser(), page.browser()
     await gone.sign_in(page.sign_ins, "tanaka")

@@ -151,11 +151,12 @@ async def test_the_approver_of_an_ssi_sees_the_instructions_that_it_releases(pro
     path, form = first_form((await user.get("/trades/S1")).text, "offer")
     assert (await user.post(path, **form)).to.endswith("done")
     await provider.settle()
-    assert (await lead.post(answer, **stale, approves="Y")).to.endswith("changed")
+    assert (await lead.post(answer, **stale | {"previewed": "other"}, approves="Y")).to.endswith("changed")
     shown = (await lead.get(review)).text
     assert ("56,972,601" in shown, "28,486,300" in shown) == (True, True)
     assert list_sent_to(node, BROKER.lower(), "SAFE//(N-9)") == []
-    assert (await lead.post(answer, **first_form(shown, "change")[1], approves="Y")).to.endswith("done")
+    # The trade that was agreed while the approver read is an ordinary one.
+    assert (await lead.post(answer, **stale, approves="Y")).to.endswith("done")
     await provider.settle()
     assert list_sent_to(node, BROKER.lower(), "SAFE//(N-9)") == ["N-9"] * 2
 
@@ -243,7 +244,7 @@ async def test_every_route_as_another_guest_and_another_sponsor(provider: Provid
                 "layouts",
                 *("affirm", "bulk"),
                 "assign",
-                "dismiss",
+                *("dismiss", "rejected"),
             }
     for handler in ("propose details", "propose fund", "propose guests", "propose people", "answer details"):
         for name in (login, f"tanaka for {own.id}"):

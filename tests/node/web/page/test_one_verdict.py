@@ -59,6 +59,7 @@ async def read_views(desks, at):
         }
     async with viewing(desks.node, lambda: at) as page:
         found["search"] = set(re.findall(r"\bM-\w+", await page.text("/trades?words=needs+you")))
+        found["uninstructed"] = set(re.findall(r"\bM-\w+", await page.text("/trades?words=not+instructed")))
         for name, path in (("today", "/"), ("reports", "/reports")):
             found[name] = " ".join(plain(await page.text(path)).split())
     return found
@@ -81,7 +82,7 @@ async def test_trades_behind_a_cancellation_are_named_and_need_the_firm_before_t
         assert money in views["today"]
         assert "Nothing needs you" not in views["today"]
         assert views["breaks"].endswith(money)
-        assert (views["trade"], views["search"]) == ("custodian", set())
+        assert (views["trade"], views["search"], views["uninstructed"]) == ("custodian", set(), held)
         assert "Without a touch: 1 of 4 trades" in views["reports"]
 
         views = await read_views(desks, TUESDAY)
@@ -98,7 +99,7 @@ async def test_trades_behind_a_cancellation_are_named_and_need_the_firm_before_t
         await desks.scene.settled()
         views = await read_views(desks, TUESDAY)
         assert "Nothing needs you" in views["today"]
-        assert (views["trade"], views["search"]) == ("nobody", set())
+        assert (views["trade"], views["search"], views["uninstructed"]) == ("nobody", set(), set())
         assert "Without a touch: 4 of 4 trades" in views["reports"]
 
 

@@ -236,7 +236,7 @@ async def test_the_tariffs_amounts_need_approval_and_agree_with_a_calculated_bro
     await correct(case)
     # The broker's calculated amounts follow the correction at once, so the break is diagnosed anew.
     await until(lambda: firm.trade(case.name).funds_matched == 0)
-    assert "yours does not follow the agreed rules" in await read_page(case, INVESTOR)
+    assert "your figure does not follow the agreed rules" in await read_page(case, INVESTOR)
     with firm.requiring("correct"):
         await firm.press(case.name, USE_TARIFF)
         assert firm.status(case.name) == "MISM"

@@ -119,6 +119,7 @@ async def test_the_approver_of_a_fund_sees_the_waiting_messages_and_their_instru
     assert "Instructions to be sent" not in text
 
     await confirm(firm, ("79=F1", "79=KW-ESG"))
+    await change_ssi(firm, safekeeping="SAFE-88")  # for all funds, so the new one's data has changed
     again = await firm.approver.get((await firm.approver.post(path, **form, approves="Y")).to)
     assert "Nothing was approved" in again.text
     text, path, form = read_form(again, "/answer")

@@ -73,6 +73,8 @@ def counts_in(one: TimedTrade, figure: str, cutoff: datetime) -> bool:
         return one.agreed is not None and waited(one) in SECONDS[figure]
     return {
         "trades": True,
+        "due": not one.is_cancelled,
+        "straight": touch_of(one) is None,
         "on_time": one.agreed is not None and one.agreed <= cutoff,
         "late": one.agreed is not None and one.agreed > cutoff,
         "open": one.agreed is None and not one.is_cancelled,
@@ -114,14 +116,19 @@ async def check_report(seen: PageViewer, trades: list[TimedTrade], firm: str, qu
     """Every figure of a report, and the list behind it."""
     who = person("reader", firm)
     page = await seen.text(f"/reports?{query}", who)
-    links = figure_links(page)
+    # The messages that move the ledger's time are rejected. test_counts.py follows such links.
+    links = [one for one in figure_links(page) if one[1]["figure"] not in ("stopped", "touch.rejected")]
+    stopped = sum(int(text) for _, asked, text in figure_links(page) if asked["figure"] == "stopped")
     whole = next(asked for _, asked, _ in links if asked["figure"] == "trades")
     names = ("trades", "on_time", "late", "open", "cancelled", "breaks", "fails")
     assert totals(page) == [len(expected(trades, firm, whole | {"figure": name})) for name in names]
     assert f"<h2>{rate(trades, firm, whole)} of " in page
     causes = [touch_of(one) for one in expected(trades, firm, whole)]
-    assert f"Without a touch: {causes.count(None)} of {len(causes)} trade" in page
-    ranked = [int(count) for count in re.findall(r'data-of="Touches"><span><b>(\d+)', page)]
+    assert f"Without a touch: {causes.count(None)} of {len(causes)} trade" in re.sub(
+        "</?a\\b[^>]*>", "", page
+    )
+    ranked = [int(count) for count in re.findall(r'data-of="Touches"><span><b><a [^>]*>(\d+)', page)]
+    assert sum(ranked) == len(causes) - causes.count(None) + stopped
     assert ranked == sorted(ranked, reverse=True)
     named = {one["figure"] for _, one, _ in links if one["figure"].startswith(("touch.", "cause."))}
     assert named == {f"touch.{cause}" for cause in causes if cause}

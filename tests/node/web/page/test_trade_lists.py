@@ -49,7 +49,8 @@ async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageVi
         ("?state=agreed&first=2026-11-20&last=2026-11-20&fund=F1&counterparty=Broker", {"A1"}),
         ("?last=2026-11-19", set()),
         ("?words=R1", set()),
-        ("?words=not+instructed+agreed", {"A1"}),
+        ("?words=no+instruction+agreed", {"A1"}),
+        ("?words=not+instructed", set()),  # the firm has no custodian here, so Today's headline has none
         ("?words=instructed", set()),
         ("?words=2026-11-30", set()),
         ("?amount_from=８５,000,000&amount_to=86000000&state=agreed", {"A1"}),
@@ -74,7 +75,9 @@ async def test_any_shown_value_of_a_trade_finds_it(seen: PageViewer, language: s
             found = await seen.text(f"/trades?{urlencode({'words': cell})}", person(), language)
             assert f"<bdi>{name}</bdi></a>" in found, cell
     (row,) = await table(seen, "/trades.csv?words=a2", person(), language=language)
-    for cell in (cell for cell in row.values() if len(cell) > 1):
+    # Programs read the export's label, but a search for it means the agreed trades of Today's headline.
+    listed = {"Not instructed": "No instruction", "未指図": "指図なし"}
+    for cell in (listed.get(cell, cell) for cell in row.values() if len(cell) > 1):
         path = f"/trades.csv?{urlencode({'words': cell})}"
         assert await table(seen, path, person(), language=language), cell
 

@@ -201,7 +201,7 @@ async def test_items_are_assigned_within_the_firm_and_a_bulk_review_names_each(
 
 async def test_reports_name_the_cause_that_the_queue_names(scene: Scene, desks: dict[str, Desk]):
     await trade(scene, investor="12347")
-    assert "yours does not follow the agreed rules" in await read(desks[INVESTOR], "/?cause=charges")
+    assert "your figure does not follow the agreed rules" in await read(desks[INVESTOR], "/?cause=charges")
     report = await read(desks[INVESTOR], "/reports?first=2026-11-20&last=2026-11-20")
     assert "Charges differ" in report
 

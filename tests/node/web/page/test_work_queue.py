@@ -118,9 +118,11 @@ def check_queue(queue: WorkQueue, lei: str, trades: list[PlannedTrade]) -> None:
     assert Counter((one.reference, one.cause.value) for one in queue.items) == expected
     booked = [one for one in needed if one.story is not Story.REJECTED]
     rows, totals = [], Counter[str]()
-    for one in booked:
+    for one in needed:  # a rejected trade has a value too
         by = one.shown_to(side)
         totals[one.currency_of(by)] += one.value_of(by)
+    for one in booked:
+        by = one.shown_to(side)
         terms = one.is_buy_of(by), sum(one.quantities_of(by)), one.settles_of(by)
         rows.append((one.day, one.currency_of(by), -one.value_of(by), reference_of(one, side), *terms))
     assert sorted(rows) == [
@@ -369,7 +371,8 @@ async def test_columns_sort_across_pages(served: tuple[Scene, Page], monkeypatch
     browser = await signed_in(served[1], "tanaka")
     rows = re.findall(r'value">([\d,.]+) <small>(\w+)', (await browser.get("/?sort=value")).text)
     values = [(currency, float(amount.replace(",", ""))) for amount, currency in rows]
-    assert (len(values), values) == (5, sorted(values))
+    is_dismissed = "A105" not in await listed(served[1], browser)  # by another test of this scene
+    assert (len(values), values) == (7 - is_dismissed, sorted(values))
     assert (await browser.get("/?sort=colour")).status == 400
     monkeypatch.setattr(queue_table, "PAGE_ITEMS", 3)
     for order, last in (("reference", "A103"), ("-reference", "A100")):

@@ -24,6 +24,7 @@ from scenes.tooling.named_rows import table
 from small_trade import report
 
 from canonical.encoding import canonical_bytes
+from node.consortium.encryption.document import DocumentKind, new_document
 from node.consortium.network.act_mandates import GrantMandate
 from node.consortium.setup.settings import GuestSettings
 from node.core.rules.mandate import parse_bounds
@@ -33,7 +34,7 @@ from node.operations.governance.statements import build_statement
 from node.pipeline.guests.records import list_guest_changes
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
-from node.pipeline.ssis.ssi import has_ssis, list_pending_changes
+from node.pipeline.ssis.ssi import apply_ssi_document, has_ssis, list_pending_changes
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.workflow.action_handlers import ssi_changes
 from node.workflow.action_handlers.fund_changes import FundRequest, draft_change, plan_fund_proposal
@@ -96,6 +97,23 @@ def test_the_answers_to_a_change_of_ssis(desk, proposer, answers, is_approved):
         assert desk.ask(user, "answer details", change=change.id, approves=approves).status == status
     assert has_ssis(desk.connection, INVESTOR) is is_approved
     assert plan_ssi_approval(desk.context, APPROVER, approval) is None
+
+
+def test_a_pending_proposal_of_release_0_9_0_is_approved_with_its_preview(desk):
+    stored = (  # as in the store of tests/released/e716302/settlement.tar.xz
+        b'{"at":1799034966850870,"details":[{"account":"F1","own":{"account":"SAFE-F1","agent":"CUSTJPJT"},'
+        b'"place":"JJSDJPJT","since":"2020-01-01"}],"full_name":"Trial","person":"trial","said":"proposed"}'
+    )
+    document = new_document(
+        desk.view.network_state.id, INVESTOR, INVESTOR, DocumentKind.STANDING_DETAILS, stored
+    )
+    apply_ssi_document(desk.connection, 0, document)
+    [change] = list_pending_changes(desk.connection, INVESTOR)
+    approval = {"change": change.id, "approves": "Y"}
+    digest = desk.ask(APPROVER, "preview", ssi=("answer details", approval)).more["ssi"]["digest"]
+    for seen, status in (("of the earlier release", "changed"), (digest, "done")):
+        assert desk.ask(APPROVER, "answer details", **approval, previewed=seen).status == status
+    assert has_ssis(desk.connection, INVESTOR)
 
 
 def allow_funds(desk) -> None:

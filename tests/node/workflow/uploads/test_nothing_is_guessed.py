@@ -226,6 +226,32 @@ def test_stated_amounts_and_totals_have_to_agree():
     assert errors(confirmed(saved.text(head, wrong))) == [("I2", "gross_differs")]
 
 
+@pytest.mark.parametrize(("stated", "is_right"), [(2, True), (2000, True), (3, False), (1000, False)])
+def test_a_row_of_totals_may_count_the_rows(stated, is_right):
+    file = saved.text(HEAD, ROW, [*ROW[:-1], 3103], ["Total", *[""] * 5, stated])
+    assert confirmed(file).can_be_sent == is_right
+    assert errors(confirmed(file)) == ([] if is_right else [("G4", "total_differs")])
+
+
+TOTALS = {  # the rows below two trades of 1,000 shares, and whether the file is rejected
+    "the count": ([["Total", 2]], False),
+    "the quantity": ([["Total", 2000]], False),
+    "a lost row": ([["Total", 3]], True),
+    "a lost quantity": ([["Total", 3000]], True),
+    "a security's total": ([["Total", "", "", "", 7203, "", 2000]], False),
+    "an average price": ([["Total", *[""] * 6, 2981]], False),
+    "a subtotal": ([["Total", 2], [*ROW[:-1], 3200]], False),
+    "two subtotals": ([["Total", 2], [*ROW[:-1], 3200], ["Total", 1]], False),
+}
+
+
+@pytest.mark.parametrize("name", TOTALS)
+def test_a_total_beside_its_label_is_checked(name):
+    rows, is_wrong = TOTALS[name]
+    file = saved.text(HEAD, ROW, [*ROW[:-1], 3103], *rows)
+    assert [code for _, code in errors(confirmed(file))] == ["stated_total_differs"] * is_wrong
+
+
 def test_amounts_that_cannot_be_sent_are_dismissed_by_the_person():
     file = saved.text([*HEAD[:5], "Price", "F1", "F2", "Commission", "Tax"], [*TERMS, 630, 100, 300, 250, 25])
     assert open_topics(confirmed(file)) == ["unsent_amounts"]

@@ -12,13 +12,13 @@ from canonical.contracts.matching.v6.admission import (
     is_acceptance,
     reject,
 )
-from canonical.contracts.matching.v6.attribution import (
-    find_claim,
-)
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.changes import ChangeHandler, is_emptied
 from canonical.contracts.matching.v6.consent import (
     follow_amendment,
+)
+from canonical.contracts.matching.v6.earlier.attribution import (
+    find_claim,
 )
 from canonical.contracts.matching.v6.earlier.crossing import answers_all, list_contradictions, states_block
 from canonical.contracts.matching.v6.earlier.suspension import (

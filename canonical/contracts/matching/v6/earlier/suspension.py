@@ -4,14 +4,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage
-from canonical.contracts.matching.v6.attribution import (
-    Claim,
-    Priority,
-    has_part,
-    iter_open_claims,
-    select_best,
-)
+from canonical.contracts.matching.v6.attribution import Claim, Priority, has_part
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.earlier.attribution import iter_open_claims, select_best
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.pending import (
     Request,

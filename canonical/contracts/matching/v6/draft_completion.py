@@ -1,0 +1,193 @@
+"""Finds the open statements with which both firms have the same lines of a changing trade (`EQUAL_BOOKS`).
+
+The search begins with both drafts applied. A firm that lacks a line of the counterparty takes its oldest open
+side with that line. That side may have further lines, which the counterparty then lacks, so the search goes
+on until nothing is added. Only equal lines in the end are a result.
+
+- A side that repeats a line which its firm has in the trade is a further trade, and stays out.
+- Single confirmations that name no block are taken one by one, since their grouping was only provisional.
+- A trade that is agreed by affirmation alone counts as open, if the asset manager has allocated its lines
+  anew, and it differs from the changing trade. An allocation from before the change says nothing about it.
+- A changing trade that is agreed by affirmation alone first takes the open allocation that repeats one of its
+  lines. Without one, it changes only by consent.
+- A broker's side that is left without a block takes the open notice of the asset manager's block.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import islice
+
+from canonical.contracts.matching.v6.admission import COUNTERPARTY
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.draft import Parts, collect_parts
+from canonical.contracts.matching.v6.draft_proofs import is_same_block
+from canonical.contracts.matching.v6.lifecycle import Phase
+from canonical.contracts.matching.v6.line_index import ListingReason, read_listed
+from canonical.contracts.matching.v6.line_sets import get_age, list_singles
+from canonical.contracts.matching.v6.links import is_other_order
+from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Statement
+from canonical.contracts.matching.v6.storage import NEAR_MAX, LinksByKind, Values, group_links, price_keys
+from canonical.message import Role
+
+
+def list_completing(
+    book: Book, applied: Sequence[TradeSide], swapped: Sequence[TradeSide] = ()
+) -> list[TradeSide]:
+    """List the pieces with which both firms have the same lines; none if there are no such pieces.
+
+    applied: copies of a trade's sides, with their drafts applied. A piece is a copy of an open side, with
+    the statements that it gives. swapped: the side of an equal trade that the copy has instead of its own.
+    """
+    if not any(side.role is Role.BROKER for side in applied):
+        return []
+    search = _Search(book, applied, swapped)
+    if len(applied) == 1 and not search.add_allocation():
+        return []
+    search.add_lines()
+    if search.add_blocks():
+        search.add_lines()
+    broker, investor = (collect_parts(search.stated[role]) for role in (Role.BROKER, Role.INVESTOR))
+    # A broker that leaves its funds to the rules has no lines to compare.
+    return search.pieces if broker == investor or not broker else []
+
+
+class _Search:
+    """Each firm's statements in a changing trade, and the pieces that have brought some of them."""
+
+    def __init__(self, book: Book, applied: Sequence[TradeSide], swapped: Sequence[TradeSide]) -> None:
+        self._book, self._agreed = book, {side.role: book.get(side.id) for side in (*applied, *swapped)}
+        self._blocks = {side.role: side.block for side in applied}
+        self.stated = {side.role: list(side.statements) for side in applied}
+        self.pieces = list[TradeSide]()
+
+    def add_allocation(self) -> bool:
+        """Give an only affirmed trade the oldest open allocation with one of its lines, if there is one."""
+        affirmed = [one for one in self._agreed[Role.BROKER].statements if one.lines]
+        lines, kept = collect_parts(affirmed), collect_parts(self.stated[Role.BROKER])
+        for side in self._list_open(Role.INVESTOR, affirmed) if affirmed else ():
+            # Its own confirmation of a line that the trade keeps shows a further trade.
+            own = self._book.find(side.counterpart)
+            is_further = own is not None and not kept.isdisjoint(collect_parts(own.statements))
+            if not is_further and not lines.isdisjoint(collect_parts(side.statements)):
+                self.stated[Role.INVESTOR] = []
+                self._take(side, side.statements)
+                return True
+        return False
+
+    def add_lines(self) -> None:
+        """Give each firm the lines that it lacks, until no open side has any."""
+        while self._add_missing(Role.BROKER) or self._add_missing(Role.INVESTOR):
+            pass
+
+    def _add_missing(self, role: Role) -> bool:
+        """Give a firm the pieces with lines that only the counterparty has. Return whether there were any."""
+        theirs, count = self.stated[COUNTERPARTY[role]], len(self.pieces)
+        own = collect_parts(self.stated[role])
+        if not (missing := collect_parts(theirs) - own):
+            return False
+        for side in self._list_open(role, [one for one in theirs if collect_parts([one]) & missing]):
+            for statements in _iter_groups(side):
+                parts = collect_parts(statements)
+                if parts & missing and parts.isdisjoint(own) and self._is_free(side, parts):
+                    self._take(side, statements)
+                    own |= parts
+        return len(self.pieces) > count
+
+    def add_blocks(self) -> bool:
+        """Let a block that only one firm states find its like, where the broker's notice has no lines.
+
+        Return whether it has found one.
+        """
+        notices = [one for one in self.stated[Role.BROKER] if one.header.block]
+        allocations = [one for one in self.stated[Role.INVESTOR] if one.header.block]
+        if allocations and not notices:
+            role, wanted, block = Role.BROKER, allocations[-1], allocations[-1].header.block
+        elif notices and not self.stated[Role.INVESTOR] and not collect_parts(self.stated[Role.BROKER]):
+            # The reports of several orders are one block together.
+            block = self._blocks[Role.BROKER] or notices[-1].header.block
+            role, wanted = Role.INVESTOR, notices[-1]
+        else:
+            return False
+        for side in self._list_open(role, [wanted], block):
+            is_bare = role is Role.INVESTOR or (not side.lines and side.counterpart in self._list_ids())
+            if is_bare and not side.is_locked and is_same_block(side.block, block):
+                self._take(side, side.statements)
+                return True
+        return False
+
+    def _list_ids(self) -> list[str | None]:
+        return [None, *(one.id for one in self.pieces)]
+
+    def _is_free(self, side: TradeSide, parts: Parts) -> bool:
+        """Return whether a side's lines may leave it. An affirmed trade ends only by the firms' own word."""
+        if not side.is_locked:
+            return True
+        # With the very amounts of the changing trade it corrects nothing, and may be a second execution.
+        if _collect_amounts(side) <= _collect_amounts(self._agreed[Role.BROKER]):
+            return False
+        agreed = own.sources if (own := self._agreed.get(Role.INVESTOR)) else ()
+        # Its other lines may still be missing, since the investor's open sides can bring those.
+        kept = (one for one in self.stated[Role.INVESTOR] if one.source in agreed)
+        return parts.isdisjoint(collect_parts(kept))
+
+    def _take(self, side: TradeSide, statements: Sequence[Statement]) -> None:
+        piece = TradeSide(self._book.state, side.stored, side.phase)
+        piece.content.responses = side.responses
+        piece.set_statements(statements)
+        self.pieces.append(piece)
+        self.stated[side.role] += statements
+
+    def _list_open(
+        self, role: Role, wanted: Sequence[Statement], block: Values | None = None
+    ) -> list[TradeSide]:
+        """List a firm's open or only affirmed sides that may equal some statements, oldest first.
+
+        block: the one that they are part of.
+        """
+        book, trade = self._book, self._agreed.get(role, self._agreed[Role.BROKER])
+        terms, links = wanted[0].header.terms, [link for one in wanted for link in one.header.links]
+        prices = {price for _, _, price in collect_parts(wanted) if price}
+        prices |= {one.header.block["price"] for one in wanted if one.header.block}
+        prices |= {block["price"]} if block else set()
+        keys = book.build_keys(dict.fromkeys(links), terms, block or wanted[0].header.block)
+        names = list(book.touched)
+        for price in sorted(prices)[:NEAR_MAX]:
+            keys += price_keys(book.relationship, terms, price)
+            for reason in (ListingReason.BLOCKLESS, ListingReason.FUNDS, ListingReason.BLOCKS):
+                names += (one.id for one in islice(read_listed(book.state, trade, reason, price), NEAR_MAX))
+        cards = (one for one in book.look_up(keys, NEAR_MAX) if one.role == role)
+        names += (one.half for one in cards if not self._is_other_order(one.names))
+        sides = (one for one in map(book.find, dict.fromkeys(names)) if one and one.role is role)
+        fitting = (one for one in sides if _is_open(one) and is_same_deal(one.terms, terms))
+        return sorted((one for one in fitting if not self._is_other_order(one.names)), key=get_age)
+
+    def _is_other_order(self, names: LinksByKind) -> bool:
+        """Return whether a side's links name another order than either firm does for the trade."""
+        return any(
+            is_other_order(names, group_links(link for one in stated for link in one.header.links))
+            if stated
+            else is_other_order(names, self._agreed[role].names)
+            for role, stated in self.stated.items()
+        )
+
+
+def _collect_amounts(side: TradeSide) -> set[tuple[object, ...]]:
+    day = side.terms.settlement_date
+    return {(one.account, one.figures.quantity, one.figures.values.get("net"), day) for one in side.lines}
+
+
+def _is_open(side: TradeSide) -> bool:
+    """Return whether a side was never agreed with a side of the counterparty."""
+    if side.is_locked:
+        return side.phase is Phase.AGREED and side.counterpart is None
+    return side.phase is Phase.OPEN and bool(side.headers) and not side.was_agreed
+
+
+def _iter_groups(side: TradeSide) -> Iterator[Sequence[Statement]]:
+    """Yield the sets of statements that can leave a side: each single confirmation, or else all together."""
+    singles = [] if side.is_locked else list_singles(side)
+    if len(singles) == len(side.statements):
+        yield from ((one.statement,) for one in singles)
+    else:
+        yield side.statements

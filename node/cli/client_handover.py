@@ -1,0 +1,155 @@
+"""The firm's files in `yakujo client add`: those that options name, and those in its folder."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+
+import typer
+
+from node.cli.client_addition import Addition
+from node.cli.client_screen import Rank
+from node.cli.securities import run_import
+from node.consortium.setup.cards import SetupError
+from node.onboarding.new_client.firm_custodians import draft_custodians
+from node.operations.enrolment.first_data import FirmLists, FirstData, propose_first_data
+from node.operations.enrolment.handover import FileKind, HandoverFolder
+from node.operations.enrolment.list_questions import Choices
+from node.operations.enrolment.tolerance_list import read_tolerances, save_tolerances
+from node.operations.securities.importer import ImportOptions
+
+_NAMES_SHOWN: Final = 3
+_UNPLACED_SHOWN: Final = 10  # the questions name all of them
+_SIGNED: Final = (FileKind.FUNDS, FileKind.SSIS, FileKind.ACCOUNTS)
+_LABELS: Final = {
+    FileKind.SAMPLES: "Samples",
+    FileKind.FUNDS: "Funds",
+    FileKind.SSIS: "SSIs",
+    FileKind.ACCOUNTS: "Own account numbers",
+    FileKind.SECURITIES: "Securities",
+    FileKind.TOLERANCES: "Tolerances",
+    FileKind.ANSWERS: "Answers",
+    FileKind.UNUSED: "Not used, as answered",
+}
+
+
+class FirmFiles:
+    """The files of one command. paths: by their use. Raises SetupError."""
+
+    def __init__(
+        self, new: Addition, samples: Sequence[Path], *, fields: Path | None, **lists: Path | None
+    ) -> None:
+        """fields: the field list of fixed-width samples. lists: those that options name, by their use."""
+        self._new, self.fields, self._has_folder = new, fields, False
+        self._sheets = dict[str, str]()  # the user's name for each sheet's temporary file
+        named = {FileKind(kind): [one] for kind, one in lists.items() if one}
+        self.paths = defaultdict[FileKind, list[Path]](list, {FileKind.SAMPLES: [*samples], **named})
+
+    def add_folder(self, folder: Path, scratch: Path) -> None:
+        """Add the files of the firm's folder, and say what each is taken for. scratch: an empty folder."""
+        new, self._has_folder = self._new, True
+        named = [*(one for paths in self.paths.values() for one in paths), *filter(None, [self.fields])]
+        handover = HandoverFolder(new.firm.role, new.questions, scratch)
+        handover.sort(folder, [*named, new.folder], has_field_list=self.fields is not None)
+        self._sheets = {str(one): name for one, name in handover.names.items() if scratch in one.parents}
+        is_new = new.needs_request and not new.firm.identity_key
+        for kind, label in _LABELS.items():
+            if paths := handover.files[kind]:
+                is_used = is_new or kind not in _SIGNED
+                self.paths[kind] += paths if is_used else ()
+                note = "" if is_used else " (not used: the firm changes these on the page)"
+                self._add_names(f"{label}{note}", [handover.names[one] for one in paths], _NAMES_SHOWN)
+        if unplaced := [handover.names[one] for one in handover.unplaced]:
+            self._add_names("Not recognised, and not used", unplaced, _UNPLACED_SHOWN)
+        if not self.paths[FileKind.SAMPLES]:
+            raise SetupError(
+                f"{folder} has no sample of the firm's trades: add one, or name it with --sample"
+            )
+
+    def _add_names(self, label: str, names: Sequence[str], count: int) -> None:
+        more = f" and {len(names) - count} more" if names[count:] else ""
+        self._new.screen.add(Rank.VERDICT, f"{label}: {', '.join(names[:count])}{more}")
+        self._new.screen.add(Rank.DETAIL, *(f"  {one}" for one in names[count:]))
+
+    def read_lists(self, person: str, choices: Mapping[str, Choices]) -> FirstData:
+        """Read the lists that the firm signs. person: who prepared them."""
+        new = self._new
+        funds, ssis, accounts = (self.paths[kind] for kind in _SIGNED)
+        lists = FirmLists(funds, ssis, accounts, choices, self._has_folder)
+        try:
+            return propose_first_data(new.firm, lists, person, self._notify, new.questions, new.list_clients)
+        except SetupError as error:
+            raise SetupError(self._name_sheets(str(error))) from error
+
+    def _notify(self, text: str) -> None:
+        self._new.screen.add_remark(self._name_sheets(text))
+
+    def _name_sheets(self, text: str) -> str:
+        for path in sorted(self._sheets, key=len, reverse=True):
+            text = text.replace(path, self._sheets[path])
+        return text
+
+    @contextmanager
+    def import_lists(self) -> Iterator[None]:
+        """Import the securities, and keep the firm's tolerances.
+
+        Faulty tolerances raise SetupError only after the block, so that the questions come with them.
+        """
+        faults = self._keep_tolerances()
+        for path in self.paths[FileKind.SECURITIES]:
+            self._import_securities(path)
+        try:
+            yield
+        except typer.Exit:
+            if not faults:
+                raise
+        if faults:
+            self._new.questions.keep_waiting()
+            raise SetupError(faults)
+
+    def _keep_tolerances(self) -> str:
+        """Keep the firm's tolerances, or return their faults."""
+        new, paths = self._new, self.paths[FileKind.TOLERANCES]
+        if len(paths) > 1:
+            return f"{' and '.join(one.name for one in paths)} both have tolerances: keep one of them"
+        try:
+            for path in paths:
+                save_tolerances(new.folder, new.firm.lei, read_tolerances(path, new.firm.role, self._notify))
+        except SetupError as error:
+            return self._name_sheets(str(error))
+        return ""
+
+    def _import_securities(self, path: Path) -> None:
+        screen = self._new.screen
+        try:
+            with screen.capture(Rank.DETAIL):
+                report = run_import(path, self._new.folder, ImportOptions())
+        except typer.Exit:
+            screen.add(
+                Rank.VERDICT, f"{path}: Nothing was imported: no row identifies a security.", is_error=True
+            )
+            raise
+        counts = f"{report.added:,} added, {report.changed:,} changed, {report.rejected:,} rejected"
+        screen.add(Rank.VERDICT if report.rejected else Rank.RESULT, f"Imported {path.name}: {counts}")
+        screen.add(
+            Rank.CHECK, *(f"{path.name}: {one}" for one in (*report.errors, *report.warnings)[:_NAMES_SHOWN])
+        )
+
+    def draft_custodians(self, data: FirstData) -> None:
+        """Draft the banks in a folder's SSIs. With options alone, `--custodian` adds each."""
+        new = self._new
+        if self._has_folder and new.needs_request:
+            answers = draft_custodians(new.folder, new.files.name, new.firm, data.ssis, new.questions)
+            new.screen.add(Rank.VERDICT, *_describe_custodians(answers))
+
+
+def _describe_custodians(answers: Mapping[str, str]) -> Iterator[str]:
+    banks = {one: ", ".join(bank for bank in answers if answers[bank] == one) for one in answers.values()}
+    if "yes" in banks:
+        yield f"Custodians, activated with the firm: {banks['yes']}"
+    if "" in banks:
+        yield f"Custodians, activated only once the firm confirms that it stops instructing them: {banks['']}"
+    if "no" in banks:
+        held = " Their instructions here are held until it dismisses them." if "yes" in banks else ""
+        yield f"Check: the firm goes on instructing {banks['no']} itself.{held}"

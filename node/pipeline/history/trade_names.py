@@ -1,0 +1,29 @@
+"""Name an agreed trade by a reference that its reader knows."""
+
+import sqlite3
+import sys
+from collections.abc import Iterator
+
+from canonical.message import Kind, Role
+from canonical.result import Result, Source
+from node.core.store import outcome_table
+
+_STATEMENTS = (
+    Kind.ALLOCATION_INSTRUCTION,
+    Kind.INVESTOR_CALCULATION,
+    Kind.EXECUTION_NOTICE,
+    Kind.CONFIRMATION,
+)
+
+
+def name_trade(connection: sqlite3.Connection, trade: str, reader: Role) -> str:
+    """Return a trade's first agreed reference, the reader's own if any. A later one may be generated."""
+    stated = [one for one in list_agreed_sources(connection, trade) if one.kind in _STATEMENTS]
+    return min(stated, key=lambda one: one.author is not reader).reference if stated else trade
+
+
+def list_agreed_sources(connection: sqlite3.Connection, trade: str) -> Iterator[Source]:
+    """Yield the sources of all the agreed results of a trade."""
+    for text in outcome_table.agreed_texts_before(connection, trade, sys.maxsize):
+        result = Result.model_validate_json(text)
+        yield from (*result.block.sources, *(one for fund in result.funds for one in fund.sources))

@@ -1,0 +1,1 @@
+"""Lines of pairs: NAME=VALUE;NAME=VALUE."""

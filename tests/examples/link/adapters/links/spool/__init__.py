@@ -1,0 +1,1 @@
+"""A minimal link: one folder of incoming files, and one of answers."""
