@@ -290,12 +290,17 @@ async def test_its_rebooking_is_asked_about_unless_it_was_cancelled_in_time(firm
     assert (await firms.find_act(2, "not_instructed") is not None) is is_late
 
 
-async def test_after_a_start_the_waiting_files_are_read_first(firms, monkeypatch):
+def make_polling(link, has_polled) -> None:
+    """Give a link a class that polls, since the node decides a link's protocols by its class."""
+    link.__class__ = type("Polling", (type(link),), {"has_polled": staticmethod(has_polled)})
+
+
+async def test_after_a_start_the_waiting_files_are_read_first(firms):
     await firms.play(1, SOUND)
     await firms.play(2, SOUND)
     node, polled = firms.nodes[INVESTOR], set()
     await node.stop()
-    monkeypatch.setattr(node.link, "has_polled", polled.__contains__, raising=False)
+    make_polling(node.link, polled.__contains__)
     node.desk = ActionDispatcher(node.settings, node.network)
     firms.cut(BROKER)
     await node.start()
@@ -311,7 +316,7 @@ async def test_a_folder_that_hangs_delays_instructions_only_for_a_while(firms, m
     await firms.play(1, SOUND)
     node = firms.nodes[INVESTOR]
     await node.stop()
-    monkeypatch.setattr(node.link, "has_polled", lambda _: False, raising=False)
+    make_polling(node.link, lambda _: False)
     monkeypatch.setattr("node.pipeline.outbound.sender.FIRST_POLL_SECONDS_MAX", 0.1)
     node.desk = ActionDispatcher(node.settings, node.network)
     await node.start()
