@@ -321,6 +321,7 @@ def test_an_own_layout_names_a_security_by_cusip():
         ("150=3|39=3|151=4000", 1000),
         ("150=3|39=3|151=4000|59=1", "rejected"),  # 14 may cover several days
         ("150=F|39=2|151=4000", "rejected"),
+        ("150=F|39=2|151=0|425=0", "rejected"),  # a fill contradicts a day without fills
     ],
 )
 def test_only_listed_execution_reports_pass_without_an_answer(fields, outcome):
