@@ -22,6 +22,7 @@ from canonical.trade import Side
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.partial_amounts import LONE_NETS
 from node.pipeline.terms.security_lookup import get_currency
+from node.pipeline.terms.stated_codes import list_stated_codes
 
 CONTROL: Final = "@control"
 """The echo key of a message's `ControlValues`."""
@@ -36,6 +37,7 @@ class ControlValues(BaseModel, frozen=True):
 
     cited: a new message's values in the place where a correction names its original. related: see RELATED.
     isin, side, trade_date, currency, places: as a cancellation repeats them. places: by the name in `Terms`.
+    unknown_security: the code in a bust, if it identifies no security.
     nets: an allocation's lone net amounts, by fund.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
     """
@@ -47,6 +49,7 @@ class ControlValues(BaseModel, frozen=True):
     trade_date: date | None = None
     currency: str = ""
     places: dict[str, str] = {}
+    unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
     listed: tuple[str, ...] = ()
     criticised: tuple[str, ...] = ()
@@ -76,6 +79,8 @@ def echo_control_values(
     first, values = messages[0], _NONE
     if isinstance(first, Cancellation):
         values = _read_repeated_terms(directory, mapped)
+        if mapping.cumulative and not values.isin and (codes := list_stated_codes(mapping, parts)):
+            values = values.model_copy(update={"unknown_security": codes[0].code[:64]})
     elif isinstance(first, AllocationResponse | BlockResponse) and first.agreed:
         values = _read_listed_accounts(mapping, parts)
     elif hasattr(first, "terms"):

@@ -92,9 +92,7 @@ class SecurityReading:
         is_debt: bool,
     ) -> None:
         self._directory, self._default = directory, mapping.currency.default
-        read = _READERS.get(mapping.format)
-        stated = (one for part in parts for one in read(part.fields)) if read else ()
-        self._codes = list(dict.fromkeys(one for one in stated if one.code not in ("", "[N/A]")))
+        self._codes = list_stated_codes(mapping, parts)
         self.markets = _read_markets(mapping.format, parts[0].fields)
         self.stated_currency, self._listed_currency = _read_currency(mapping, parts), ""
         market, venue = (one and (parse_market_code(one) or one) for one in self.markets)
@@ -184,6 +182,13 @@ class SecurityReading:
             if code.scheme in (_CUSIP, _SEDOL) or _TICKER.fullmatch(code.code) or cause.code in CONTRADICTED:
                 return (_problem(code, cause), *(one for one in problems if not is_about_security(one)))
         return problems
+
+
+def list_stated_codes(mapping: MappingFile, parts: Sequence[NativeMessage]) -> list[StatedCode]:
+    """List the security's codes in a standard's fields, the main one first."""
+    read = _READERS.get(mapping.format)
+    stated = (one for part in parts for one in read(part.fields)) if read else ()
+    return list(dict.fromkeys(one for one in stated if one.code not in ("", "[N/A]")))
 
 
 def _is_read(stated: StatedCode) -> bool:

@@ -41,6 +41,7 @@ from canonical.submission import Submission
 from canonical.trade import Terms
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import decrypted_table
+from node.pipeline.clients.control_values import load_control_values
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.history.by_reference import find_pending_submissions, pair_key
 from node.pipeline.history.executions import ORDER_LINKS, is_other_order, list_cited, list_orders
@@ -110,6 +111,23 @@ def link_earlier_report(
         return submission
     messages = (message.model_copy(update=update), *submission.messages[1:])
     return submission.model_copy(update={"messages": messages})
+
+
+def find_unknown_security(
+    connection: sqlite3.Connection, bust: Message, echo: Mapping[str, str]
+) -> Problem | None:
+    """Return the problem of a bust that can take effect only once its security is known.
+
+    A bust without a notice is kept as its order's total, which the journal files under the security. If it
+    were dropped, both firms could still book the void trade after the code is added.
+    """
+    code = load_control_values(echo).unknown_security
+    if not code or find_changed_notice(connection, bust, echo) is not None:
+        return None
+    if _check_booked(connection, bust, with_open=True):  # the broker must cancel its confirmations now
+        return None
+    path, text = "terms.instrument", CodedText("bust_of_unknown_security")
+    return build_problem(field=path, value=code, rule=Rule.UNKNOWN_INSTRUMENT, text=text, path=path)
 
 
 def is_correction(report: Message, echo: Mapping[str, str]) -> bool:

@@ -56,7 +56,7 @@ from node.pipeline.inbound.steps.correction import (
 )
 from node.pipeline.inbound.steps.correction_blockers import find_correction_blocker
 from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
-from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
+from node.pipeline.inbound.steps.cumulative_reports import find_unknown_security, link_earlier_report
 from node.pipeline.inbound.steps.earlier_formats import with_earlier_format
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.execution_ids import with_unique_execution
@@ -260,6 +260,13 @@ def _check_late_report(sent: RewriteContext, submission: Submission) -> RewriteR
 
 def _add_earlier_format(sent: RewriteContext, submission: Submission) -> RewriteResult:
     return with_earlier_format(sent.connection, sent.client.name, sent.parser, submission, sent.ready.echo)
+
+
+def _check_busted_security(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    if (problem := find_unknown_security(sent.connection, submission.messages[0], sent.ready.echo)) is None:
+        return submission
+    # It reaches no notice, so a report with the ExecID that it cites is another order's.
+    return replace(reject_valid_message(sent.client, sent.ready, problem), objections=())
 
 
 def _link_earlier_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -537,6 +544,12 @@ REWRITES: Final = (
         when=(Trait.CUMULATIVE,),
     ),
     Rewrite(
+        "check_busted_security",
+        "Reject a bust that reaches no notice, if its order's total cannot be filed under a security.",
+        _check_busted_security,
+        when=(Trait.CUMULATIVE,),
+    ),
+    Rewrite(
         "link_earlier_report",
         "Point a report at the notice that it replaces or cancels, or drop it if it adds nothing.",
         _link_earlier_report,
@@ -546,6 +559,7 @@ REWRITES: Final = (
             "date_execution_id": "A notice with the report's own reference would pass as the same report.",
             "check_late_report": "The notice is looked up by the report's trade date.",
             "add_earlier_format": "It would take a report that has been linked for a correction.",
+            "check_busted_security": "A bust that reaches no notice would be dropped without a trace.",
         },
     ),
     Rewrite(

@@ -20,6 +20,7 @@ from canonical.problems import Rule
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import part_table, raw_table
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.control_values import load_control_values
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
@@ -125,6 +126,8 @@ class WaitingGate:
             cited = (resolve(connection, client.sender, one) for one in list_replaced(client, item))
             return any(one.ended for one in cited)
         if isinstance(item, ParsedSubmission):
+            if load_control_values(item.echo).unknown_security:
+                return True
             first = item.submission.messages[0]
             names = (first.reference, first.cancels if isinstance(first, Cancellation) else first.replaces)
             return any(resolve(connection, client.sender, name).records for name in names if name)
@@ -509,8 +512,12 @@ class WaitingGate:
 
 
 def _cancels_waiting(one: WaitingMessage) -> bool:
-    """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger."""
-    return one.outline.is_cancellation and bool(one.outline.target) and not one.original
+    """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger.
+
+    A bust still has its order's total, which must stop a later booking of the void trade.
+    """
+    outline = one.outline
+    return outline.is_cancellation and bool(outline.target) and not one.original and not outline.order
 
 
 def _retarget(item: TradeItem, one: WaitingMessage) -> TradeItem:

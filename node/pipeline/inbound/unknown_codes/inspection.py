@@ -26,7 +26,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, 
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
-from node.pipeline.inbound.steps.cumulative_reports import read_stated_day
+from node.pipeline.inbound.steps.cumulative_reports import find_unknown_security, read_stated_day
 from node.pipeline.tables.keyed_rows import list_unnumbered_keys
 from node.pipeline.terms.code_lookup import try_validate
 
@@ -100,7 +100,8 @@ class MessageInspector:
         if isinstance(item, ParsedSubmission):
             messages = item.submission.messages
             mapped = MappingResult(messages, (), messages[0].reference, None, tuple(m.kind for m in messages))
-            return self._describe(connection, client, item, mapped, ())
+            unknown = find_unknown_security(connection, messages[0], item.echo)
+            return self._describe(connection, client, item, mapped, (unknown,) if unknown else ())
         if isinstance(item, DirectReply):
             mapped = item.content or MappingResult((), (), "", None, ())
             return self._describe(connection, client, item, mapped, item.answer.problems)
