@@ -252,6 +252,19 @@ def test_a_total_beside_its_label_is_checked(name):
     assert [code for _, code in errors(confirmed(file))] == ["stated_total_differs"] * is_wrong
 
 
+@pytest.mark.parametrize(
+    "rows",
+    [
+        [[*ROW[:3], "Dividend", *ROW[4:]], ["Total", 3]],
+        [["Total", *[""] * 7, 3]],
+    ],
+    ids=["with a skipped row", "in an ignored column"],
+)
+def test_a_total_of_more_than_the_trades_is_not_checked(rows):
+    file = saved.text([*HEAD, "Trader"], ROW, [*ROW[:-1], 3103], *rows)
+    assert errors(confirmed(file)) == []
+
+
 def test_amounts_that_cannot_be_sent_are_dismissed_by_the_person():
     file = saved.text([*HEAD[:5], "Price", "F1", "F2", "Commission", "Tax"], [*TERMS, 630, 100, 300, 250, 25])
     assert open_topics(confirmed(file)) == ["unsent_amounts"]
