@@ -14,7 +14,8 @@ from typing_extensions import override
 from canonical.submission import read_submission
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import Item, MessageParser, ParsedSubmission
-from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrites import apply_rewrites
 
 
 class UnchangedSubmission(NamedTuple):

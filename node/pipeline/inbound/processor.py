@@ -71,7 +71,8 @@ from node.pipeline.inbound.steps.earlier_formats import record_open_order
 from node.pipeline.inbound.steps.late_reports import record_fill
 from node.pipeline.inbound.steps.link_changes import address_cancellation
 from node.pipeline.inbound.steps.reuploads import may_be_renamed
-from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
@@ -382,9 +383,8 @@ class MessageProcessor:
         client = self._clients[raw.client]
         record_open_order(connection, raw, item)
         if item.report is not None:
-            record_fill(
-                connection, client, raw, item.name, client.mapping(item.name).read_echo(item.report.fields)
-            )
+            echo = client.mapping(item.name).read_echo(item.report.fields)
+            record_fill(connection, client, raw, item.name, echo)
         OrderTotalPublisher(connection, self._parser(), client).take_fill(item)
 
     def _take_response(

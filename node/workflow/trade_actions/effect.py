@@ -39,7 +39,8 @@ from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.pending_submissions import has_pending_cancellation, iter_pending_submissions
 from node.pipeline.inbound.steps.consent import is_consent
-from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_view.drafts import Draft, list_drafts

@@ -23,7 +23,8 @@ from node.pipeline.clients.staff import build_staff_client, encode_staff_message
 from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.pending_submissions import iter_pending_submissions
 from node.pipeline.history.versions import Messages
-from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.tables.column_guess import COUNTERPARTY
 from node.pipeline.tables.drafts import Draft

@@ -9,28 +9,21 @@ A step that copies a submission or queries the store takes the message off the `
 """
 
 import sqlite3
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache
-from types import MappingProxyType
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final
 
 from canonical.contracts.facade import Feature, has_feature
 from canonical.guest_ids import is_guest_id
 from canonical.message import ExecutionNotice
-from canonical.problems import Problem
 from canonical.submission import Submission
-from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, reject_valid_message
+from node.pipeline.clients.message_parser import reject_valid_message
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.short_references import expand_aliases
-from node.pipeline.history.waiting_messages import SupersededMessage
-from node.pipeline.inbound.decisions import Action, Intent, requires
-from node.pipeline.inbound.part_records import CancellationRequest, extract_cancellation
 from node.pipeline.inbound.steps.acceptances import mark_acceptances
 from node.pipeline.inbound.steps.affirmable import (
     check_consent,
@@ -50,7 +43,6 @@ from node.pipeline.inbound.steps.citations import (
 )
 from node.pipeline.inbound.steps.consent import combine_consent
 from node.pipeline.inbound.steps.correction import (
-    resolve_target,
     rewrite_fund_correction,
     without_rejected_references,
 )
@@ -73,48 +65,18 @@ from node.pipeline.inbound.steps.reuploads import (
     cite_standing_version,
     rewrite_reupload,
 )
+from node.pipeline.inbound.steps.rewrite_types import (
+    ALL_OTHERS,
+    Rewrite,
+    RewriteContext,
+    RewriteFunction,
+    RewriteResult,
+)
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, attests_trades, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
+from node.pipeline.inbound.steps.unsubmitted import cancel_unsubmitted
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
-from node.pipeline.tables.identity import IDENTITY
-
-
-class RewriteContext(NamedTuple):
-    """The inputs of a rewrite step. ready: the message as parsed.
-
-    take_back: cancels unsubmitted messages. has_book: whether an institution has SSIs.
-    """
-
-    connection: sqlite3.Connection
-    client: Client
-    ready: ParsedSubmission
-    parser: MessageParser
-    take_back: Callable[[CancellationRequest], bool]
-    has_book: Callable[[str], bool]
-    record_ended: Callable[[SupersededMessage], None] = lambda _: None
-
-
-RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
-"""The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
-
-RewriteFunction: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
-
-ALL_OTHERS: Final = "all other steps"
-
-
-class Rewrite(NamedTuple):
-    """A step of the inbound route. It runs only if all traits in `when` hold.
-
-    after: the names of the steps that must come before it, or ALL_OTHERS, each with the reason. A test checks
-    them against the order of `REWRITES`, which alone decides.
-    """
-
-    name: str
-    purpose: str
-    apply: RewriteFunction
-    when: tuple[Trait, ...] = ()
-    after: Mapping[str, str] = MappingProxyType({})
 
 
 def apply_rewrites(sent: RewriteContext) -> RewriteResult:
@@ -199,18 +161,6 @@ def _check_blockers(sent: RewriteContext, submission: Submission) -> RewriteResu
 
 def _check_repeated_date(sent: RewriteContext, submission: Submission) -> RewriteResult:
     return check_repeated_date(sent.connection, submission) or submission
-
-
-def _cancel_unsubmitted(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    ready = replace(sent.ready, submission=submission) if IDENTITY in sent.ready.echo else sent.ready
-    if (asked := extract_cancellation(ready, sent.client.institution.role)) is None:
-        return submission
-    cited = resolve_target(sent.connection, sent.client, asked.cancels, sent.parser)
-    return (
-        None
-        if requires(Action.SUPERSEDE, Intent.CANCELLATION, cited) and sent.take_back(asked)
-        else submission
-    )
 
 
 def _correct_one_fund(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -467,7 +417,7 @@ REWRITES: Final = (
     Rewrite(
         "cancel_unsubmitted",
         "Cancel a message that has not been submitted, instead of submitting the cancellation.",
-        _cancel_unsubmitted,
+        cancel_unsubmitted,
         after={"apply_table_rows": "It decides whether a table's rows cancel a trade, and which."},
     ),
     Rewrite(

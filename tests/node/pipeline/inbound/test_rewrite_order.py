@@ -4,7 +4,8 @@ from collections.abc import Sequence
 
 import pytest
 
-from node.pipeline.inbound.steps.rewrites import ALL_OTHERS, REWRITES, Rewrite, select_rewrites
+from node.pipeline.inbound.steps.rewrite_types import ALL_OTHERS, Rewrite
+from node.pipeline.inbound.steps.rewrites import REWRITES, select_rewrites
 from node.pipeline.inbound.steps.traits import Trait
 
 pytestmark = pytest.mark.smoke
