@@ -37,7 +37,7 @@ def find_uncovered(entries: Sequence[Entry], deal: Deal, trade: Trade) -> Iterat
         if not changes or trade not in trades:
             continue
         by, change = changes[-1]
-        reported = _find_last_total(deal, *history[-1], total_trade(trade))
+        reported = _find_last_total(deal, history, total_trade(trade))
         others = [total_trade(other) for other in trades if other is not trade]
         # Once the order has covered the trade, any later amendment has had the broker's consent.
         versions = (add_lines([total_revision(one), *others]) for one in trade.list_since(by.position))
@@ -107,9 +107,12 @@ def _is_booked_of(deal: Deal, trade: Trade, totals: Sequence[OrderTotal]) -> boo
     return any(one.busted and one.quantity + one.busted == quantity for one in totals)
 
 
-def _find_last_total(deal: Deal, entry: Entry, total: OrderTotal, booked: Line) -> Line:
+def _find_last_total(deal: Deal, history: Sequence[tuple[Entry, OrderTotal]], booked: Line) -> Line:
     """Return an order's last total: that of its final report, once it has ended. booked: gives the rest."""
-    for report in reversed(deal.reports):
+    entry, total = history[-1]
+    changed = {one.changes for _, one in history}
+    # A report that its own bust or correction has overtaken has the earlier totals.
+    for report in (one for one in reversed(deal.reports) if changed.isdisjoint(one.statement.references)):
         is_later = report.entry.position > entry.position and report.ended_by is None
         if is_later and report.statement.is_execution and set(total.orders) & set(report.statement.orders):
             return report.line

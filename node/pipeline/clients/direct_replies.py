@@ -44,6 +44,7 @@ class DirectReply:
 
     content: of a rejected message, as far as it could be read. objections: its stances on earlier messages.
     valid: the message, if it is rejected although it is valid.
+    has_resolved_objections: they name reports by their references on the ledger, and not by a cited ExecID.
     """
 
     name: str
@@ -53,6 +54,7 @@ class DirectReply:
     content: MappingResult | None = field(default=None, compare=False, repr=False)
     objections: tuple[Stance, ...] = ()
     valid: Submission | None = field(default=None, compare=False, repr=False)
+    has_resolved_objections: bool = False
 
     @property
     def source(self) -> str:

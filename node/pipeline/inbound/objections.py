@@ -153,7 +153,9 @@ class ObjectionPublisher:
             first = valid.messages[0]
             counterparty = (first.investor if client.institution.role is Role.BROKER else first.broker).lei
         with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
-            for stance in dict.fromkeys(self._aim(one, item.echo, counterparty) for one in stances):
+            if not (isinstance(item, DirectReply) and item.has_resolved_objections):
+                stances = [self._aim(one, item.echo, counterparty) for one in stances]
+            for stance in dict.fromkeys(stances):
                 if (found := self._resolve(stance, counterparty)) is None:
                     continue
                 between, meant = found

@@ -4,7 +4,7 @@ Without TradeDate (75), a mapping dates a report by its TransactTime (60). That 
 other report belongs to the day of the fills that it is about. If those count for another day, earlier or
 later, or if their day is open, the report is rejected, and holds the trade whose totals it would change.
 
-A fill that has not become a notice is not on the ledger, so each order's latest one is remembered here.
+A fill that has not become a notice is not on the ledger, so the hour and date of each are remembered here.
 """
 
 import sqlite3
@@ -41,7 +41,8 @@ from node.pipeline.terms.market_dates import (
 )
 
 _TRANSACT_TIME, _TRADE_DATE, _CORRECTED_EXECUTION = "60", "75", "19"
-_LAST_FILL: Final = "@last_fill"
+_EXECUTION, _ORDER = "17", "37"
+_LAST_FILL, _FILL = "@last_fill", "@fill"
 _HOUR: Final = len("20270324-01")
 _REMEMBERED: Final = timedelta(days=7)  # an older fill may be of another order with the same number
 
@@ -71,12 +72,16 @@ def record_fill(
     *,
     is_notice: bool = False,
 ) -> None:
-    """Remember the hour and stated date of an order's latest fill. A notice only updates what is there."""
+    """Remember a fill's hour and stated date, also as its order's latest. A notice only updates that."""
     if not (_read_time(echo) and is_fill_report(echo) and _echoes_date(client, name)):
         return
     if not (key := _build_key(echo)):
         return
     new, old = f"{echo[_TRANSACT_TIME][:_HOUR]} {echo.get(_TRADE_DATE, '')}", _load(connection, client, key)
+    if not is_notice:
+        own = _name_fill(echo, _EXECUTION)
+        source = sha256(f"{own} {new}".encode()).hexdigest()  # its ExecID may recur on another day
+        save_echo(connection, source, client.name, {_FILL: new}, raw=raw.id, reference=own)
     if new != old and new[:_HOUR] >= old[:_HOUR] and (old or not is_notice):
         source = sha256(key.encode()).hexdigest()
         save_echo(connection, source, client.name, {_LAST_FILL: new}, raw=raw.id, reference=key)
@@ -87,9 +92,9 @@ def check_late_report(
 ) -> DirectReply | None:
     """Reject a report whose own time has given it another date than its fills have, or that fits several."""
     report = ready.submission.messages[0]
-    is_undated = _TRADE_DATE not in ready.echo and _echoes_date(client, ready.name)
+    has_no_date = is_undated(client, ready.name, ready.echo)
     # Its OrderID and ExecID have both recurred. Any of these trades may be the one that no longer stands.
-    if is_undated and len(named := _list_named(connection, report, ready.echo)) > 1:
+    if has_no_date and len(named := _list_named(connection, report, ready.echo)) > 1:
         problem = build_problem(
             field=_TRADE_DATE, rule=Rule.REQUIRED, text=CodedText("report_of_several_days")
         )
@@ -108,6 +113,24 @@ def check_late_report(
     if other.notice is None or other.notice.block == report.block:
         return replace(reply, objections=())
     return replace(reply, objections=(Stance(StanceKind.CORRECTS, other.notice.reference),))
+
+
+def is_undated(client: Client, name: str, echo: Mapping[str, str]) -> bool:
+    """Return whether a report is known to lack TradeDate (75). name: its mapping."""
+    return _TRADE_DATE not in echo and _echoes_date(client, name)
+
+
+def list_days_of_execution(
+    connection: sqlite3.Connection,
+    client: Client,
+    directory: MasterDataIndex,
+    change: Message,
+    echo: Mapping[str, str],
+) -> list[date]:
+    """List the days on which a change's order has had a partial fill with the ExecID that it cites."""
+    fills = read_local_echoes(connection, client.name, _name_fill(echo, _CORRECTED_EXECUTION), _FILL)
+    dated = (_date_remembered(directory, _build_document(change, echo), one) for one in fills.values())
+    return sorted({day for one in dated if one is not None for day in one.days})
 
 
 def list_days_of_fills(
@@ -205,14 +228,22 @@ def _find_last_fill(
     directory: MasterDataIndex, document: Tree, reported: datetime, remembered: str
 ) -> OtherDay | None:
     """Date a remembered fill; None if there is none, or if the report cannot be about it."""
-    hour, _, stated = remembered.partition(" ")
-    moment = _read_time({_TRANSACT_TIME: f"{hour}:00:00"})
+    moment = _read_hour(remembered)
     if moment is None or not timedelta(0) <= reported - moment <= _REMEMBERED:
         return None
-    if stated:
+    return _date_remembered(directory, document, remembered)
+
+
+def _read_hour(remembered: str) -> datetime | None:
+    return _read_time({_TRANSACT_TIME: f"{remembered[:_HOUR]}:00:00"})
+
+
+def _date_remembered(directory: MasterDataIndex, document: Tree, remembered: str) -> OtherDay | None:
+    if stated := remembered.partition(" ")[2]:
         day = _read_time({_TRANSACT_TIME: f"{stated}-00:00:00"})
         return OtherDay(day.date()) if day else None
-    return _date_fill(directory, document, moment)
+    moment = _read_hour(remembered)
+    return _date_fill(directory, document, moment) if moment else None
 
 
 def _date_fill(directory: MasterDataIndex, document: Tree, moment: datetime) -> OtherDay:
@@ -239,6 +270,11 @@ def _read_time(echo: Mapping[str, str]) -> datetime | None:
 def _build_key(echo: Mapping[str, str]) -> str:
     key = build_order_key(echo, "")
     return f"last fill of {key}" if key else ""
+
+
+def _name_fill(echo: Mapping[str, str], tag: str) -> str:
+    """Identify a fill by its OrderID, and by the ExecID in a tag."""
+    return f"fill {sha256(ascii((echo.get(_ORDER), echo.get(tag))).encode()).hexdigest()[:32]}"
 
 
 def _load(connection: sqlite3.Connection, client: Client, key: str) -> str:

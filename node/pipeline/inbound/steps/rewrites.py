@@ -41,6 +41,7 @@ from node.pipeline.inbound.steps.citations import (
     check_previous,
     without_filler_reference,
 )
+from node.pipeline.inbound.steps.cited_executions import check_cited_execution
 from node.pipeline.inbound.steps.consent import combine_consent
 from node.pipeline.inbound.steps.correction import (
     rewrite_fund_correction,
@@ -488,6 +489,13 @@ REWRITES: Final = (
         when=(Trait.CUMULATIVE,),
     ),
     Rewrite(
+        "check_cited_execution",
+        "Reject a bust or correction that would not change the report with the execution that it cites.",
+        check_cited_execution,
+        when=(Trait.CUMULATIVE,),
+        after={"check_late_report": "It has the plainer remedy for a report that only lacks its date."},
+    ),
+    Rewrite(
         "add_earlier_format",
         "Give a report the order format that only its order's earlier reports have stated.",
         _add_earlier_format,
@@ -508,6 +516,7 @@ REWRITES: Final = (
             "correct_rejected": "A correction of a recorded fill would be dropped if no notice exists.",
             "date_execution_id": "A notice with the report's own reference would pass as the same report.",
             "check_late_report": "The notice is looked up by the report's trade date.",
+            "check_cited_execution": "The change would be dropped, or replace another report.",
             "add_earlier_format": "It would take a report that has been linked for a correction.",
             "check_busted_security": "A bust that reaches no notice would be dropped without a trace.",
         },

@@ -30,6 +30,7 @@ DAYS = {  # the order's reports, the order number of the booking of 700, and whe
     "an earlier fill is resent": ([bust("E1", 300, 400), report("E2", 400, 700, "97=Y")], BLOCK.order, True),
     "the bust is resent": ([VOID, report("E2", 700, 700, minute=3), VOID], BLOCK.order, False),
     "the order ends with enough": ([VOID, report("E2", 700, 700, "39=2|151=0")], BLOCK.order, False),
+    "the bust overtakes the last fill": ([VOID, report("E1", 700, 700, "39=2|151=0")], BLOCK.order, True),
     "the bust is of another order": ([VOID], "ORDER2", False),
     "the bust is of a sale": ([bust("E1", 700, 0, "54=2")], BLOCK.order, False),
     "no order number, but the busted quantity": ([VOID], "", True),
