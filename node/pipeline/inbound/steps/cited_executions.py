@@ -5,7 +5,6 @@ and asset manager. If that is another report, the broker may mean either: it may
 its engine may date every message today. So nothing is replaced, and the rejection holds the cited trade.
 """
 
-import sqlite3
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import date
@@ -13,13 +12,16 @@ from typing import Final, NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
+from canonical.contracts.facade import Half, links_of, list_references, named
 from canonical.identifiers import LinkKind
 from canonical.journal.stances import Stance, StanceKind
-from canonical.message import ExecutionNotice, Message
+from canonical.message import ExecutionNotice, Message, Role
 from canonical.problems import Rule
 from canonical.submission import Submission
+from canonical.trade import Terms
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import reject_valid_message
+from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.executions import (
     add_trade_date,
     is_other_order,
@@ -27,15 +29,17 @@ from node.pipeline.history.executions import (
     list_notices_named,
     list_orders,
 )
+from node.pipeline.history.sides import find_linked_sides, load_side
 from node.pipeline.inbound.steps.cumulative_reports import (
     find_changed_notice,
     find_order_notice,
+    names_other_security,
     read_stated_day,
 )
 from node.pipeline.inbound.steps.late_reports import is_undated, list_days_of_execution
 from node.pipeline.inbound.steps.rewrite_types import RewriteContext
 
-_EXECUTION, _CORRECTED_EXECUTION = "17", "19"
+_CORRECTED_EXECUTION: Final = "19"
 _CHANGES: Final = (("150", "G"), ("150", "H"), ("20", "1"), ("20", "2"))
 _BUSTS: Final = (("150", "H"), ("20", "1"))
 
@@ -48,86 +52,127 @@ class Place(NamedTuple):
     day: date | None
 
 
+class CitedExecution:
+    """Finds the execution that a bust or correction cites. target: the report that it would replace."""
+
+    def __init__(self, sent: RewriteContext, change: Message, order: str) -> None:
+        self._sent, self._connection, self._change = sent, sent.connection, change
+        self._broker, self._echo = change.broker.lei or "", sent.ready.echo
+        found = find_changed_notice(sent.connection, change, self._echo)
+        self.target = found.sent if found else None
+        dated = change if isinstance(change, ExecutionNotice) else self.target
+        day = dated.terms.trade_date if dated else read_stated_day(self._echo)
+        self._own = Place(change.investor.lei or "", order, day)
+        self._client_orders = list_orders(change, LinkKind.CLIENT_ORDER)
+
+    @property
+    def changes_target(self) -> bool:
+        """Whether the change has other totals than the report that it would replace."""
+        return self.target is not None and self.target.block != getattr(self._change, "block", None)
+
+    def list_missed(self) -> dict[str, Place]:
+        """List by reference the messages in force that may have the execution, and are not reached."""
+        if self._own.day is None:  # an undated bust without a report counts on the day of its fills
+            return {}
+        places = dict.fromkeys(self._iter_known())
+        if not places:
+            # A broker need not send its fills. A change without effect on its own day means an earlier one.
+            places = {} if self.changes_target else dict.fromkeys(self._iter_earlier())
+        elif self._own in places and not is_undated(self._sent.client, self._sent.ready.name, self._echo):
+            # An ExecID recurs, so the date decides, unless that day's totals show no change.
+            places = {} if self.changes_target or self.target is None else places
+        return {name: one for one in places if one != self._own for name in self._list_in_force(one)}
+
+    def _iter_known(self) -> Iterator[Place]:
+        """Yield where the order has had the cited ExecID, in a report or in an earlier fill."""
+        own, cited, sent = self._own, self._echo[_CORRECTED_EXECUTION], self._sent
+        notices = list_executions(self._connection, (self._broker, own.investor), own.order, cited)
+        for name in (cited, *([add_trade_date(cited, own.day)] if own.day else ())):
+            notices += list_notices_named(self._connection, self._broker, name)
+        for notice in notices:
+            for order in list_orders(notice, LinkKind.BROKER_ORDER):
+                place = Place(notice.investor.lei or "", order, notice.terms.trade_date)
+                if self._is_same_order(notice, place):
+                    yield place
+        directory = sent.parser.directory
+        for day in list_days_of_execution(self._connection, sent.client, directory, self._change, self._echo):
+            place = own._replace(day=day)
+            if (report := self._find_report(place)) is None or self._is_same_order(report, place):
+                yield place
+
+    def _iter_earlier(self) -> Iterator[Place]:
+        """Yield the earlier days that have the change's ClOrdID. An OrderID alone recurs too often."""
+        days = {one.terms.trade_date for one in self._list_sides(LinkKind.CLIENT_ORDER)}
+        last = self._find_report(self._own._replace(day=None))  # it may not be on the ledger yet
+        if last is not None and self._client_orders & list_orders(last, LinkKind.CLIENT_ORDER):
+            days.add(last.terms.trade_date)
+        own = self._own
+        return (own._replace(day=day) for day in sorted(days, reverse=True) if own.day and day < own.day)
+
+    def _list_in_force(self, place: Place) -> list[str]:
+        """List a day's report, or else the confirmations that were booked while the order worked."""
+        if (report := self._find_report(place)) is not None:
+            return [report.reference] if self._is_same_order(report, place) else []
+        kind = LinkKind.CLIENT_ORDER if self._client_orders else LinkKind.BROKER_ORDER
+        sides = (one for one in self._list_sides(kind) if one.terms.trade_date == place.day)
+        own = (one if one.role is Role.BROKER else load_side(self._connection, one.other) for one in sides)
+        booked = (one for one in own if one and LinkKind.EXECUTION not in named(links_of(one)))
+        return [
+            name for one in booked if not self._is_other_security(one.terms) for name in list_references(one)
+        ]
+
+    def _is_same_order(self, report: ExecutionNotice, place: Place) -> bool:
+        """Return whether a report is of the change's order. Each number recurs, so all but one must agree."""
+        ours, theirs = self._client_orders, list_orders(report, LinkKind.CLIENT_ORDER)
+        if ours.isdisjoint(theirs) and ((ours and theirs) or self._own.order != place.order):
+            return False
+        differences = sum(one != other for one, other in zip(self._own, place, strict=True))
+        return differences + self._is_other_security(report.terms) <= 1
+
+    def _is_other_security(self, terms: Terms) -> bool:
+        return names_other_security(self._change, self._echo, terms)
+
+    def _find_report(self, place: Place) -> ExecutionNotice | None:
+        found = find_order_notice(self._connection, (self._broker, place.investor), place.order, place.day)
+        return found.sent if found and not found.is_released else None
+
+    def _list_sides(self, kind: LinkKind) -> list[Half]:
+        names, pair = sorted(list_orders(self._change, kind)), pair_key(self._change)
+        return [one for name in names for one in find_linked_sides(self._connection, pair, kind, name)]
+
+
 def check_cited_execution(sent: RewriteContext, submission: Submission) -> Submission | DirectReply:
     """Pass a bust or correction on, unless it misses the execution that it cites."""
     change, echo = submission.messages[0], sent.ready.echo
     cited, orders = echo.get(_CORRECTED_EXECUTION), list_orders(change, LinkKind.BROKER_ORDER)
     if not (cited and orders) or echo.items().isdisjoint(_CHANGES):
         return submission
-    found = find_changed_notice(sent.connection, change, echo)
-    target = found.sent if found else None
-    dated = change if isinstance(change, ExecutionNotice) else target
-    own = Place(
-        change.investor.lei or "", min(orders), dated.terms.trade_date if dated else read_stated_day(echo)
-    )
-    if missed := _list_missed(sent, change, own, cited):
-        text = CodedText(
-            "cites_other_report", reference=missed[0].reference, day=str(missed[0].terms.trade_date)
-        )
+    search = CitedExecution(sent, change, min(orders))
+    target = search.target
+    if target and target.reference == change.reference:  # a resend, which the matching compares
+        return submission
+    if missed := search.list_missed():
+        name, place = next(iter(missed.items()))
+        text, held = CodedText("cites_other_report", reference=name, day=str(place.day)), [*missed]
         # The totals of a multi-day order may include the cited fill.
-        if target and not is_other_order(change, target) and target.block != getattr(change, "block", None):
-            missed.append(target)
-        return _reject(sent, cited, text, missed)
+        if target and search.changes_target and not is_other_order(change, target):
+            held.append(target.reference)
+        return _reject(sent, cited, text, held)
     if target and _keeps_busted_shares(change, target, echo):
-        return _reject(sent, cited, CodedText("bust_keeps_quantity"), [target])
+        return _reject(sent, cited, CodedText("bust_keeps_quantity"), [target.reference])
     return submission
-
-
-def _list_missed(sent: RewriteContext, change: Message, own: Place, cited: str) -> list[ExecutionNotice]:
-    """List the reports in force that may have the cited execution, and that the change does not reach."""
-    places = dict.fromkeys(_iter_places(sent, change, own, cited))
-    # An ExecID recurs, and only a date of its own shows which day's execution the change means.
-    if own in places and not is_undated(sent.client, sent.ready.name, sent.ready.echo):
-        return []
-    found = (_find_report(sent.connection, change, one) for one in places if one != own)
-    return [one for one in found if one is not None]
-
-
-def _iter_places(sent: RewriteContext, change: Message, own: Place, cited: str) -> Iterator[Place]:
-    """Yield where the cited ExecID was reported for the change's order, as a report or as an earlier fill."""
-    connection, broker = sent.connection, change.broker.lei or ""
-    notices = list_executions(connection, (broker, own.investor), own.order, cited)
-    for name in (cited, *([add_trade_date(cited, own.day)] if own.day else ())):
-        notices += list_notices_named(connection, broker, name)
-    for notice in notices:
-        for order in list_orders(notice, LinkKind.BROKER_ORDER):
-            place = Place(notice.investor.lei or "", order, notice.terms.trade_date)
-            if _is_same_order(change, own, notice, place):
-                yield place
-    for day in list_days_of_execution(
-        connection, sent.client, sent.parser.directory, change, sent.ready.echo
-    ):
-        place = own._replace(day=day)
-        report = _find_report(connection, change, place)
-        if report is None or _is_same_order(change, own, report, place):
-            yield place
-
-
-def _is_same_order(change: Message, own: Place, report: ExecutionNotice, place: Place) -> bool:
-    """Return whether a report is of the change's order. Each number recurs, so most of them must agree."""
-    ours, theirs = (list_orders(one, LinkKind.CLIENT_ORDER) for one in (change, report))
-    if ours.isdisjoint(theirs) and ((ours and theirs) or own.order != place.order):
-        return False
-    return sum(one != other for one, other in zip(own, place, strict=True)) <= 1
-
-
-def _find_report(connection: sqlite3.Connection, change: Message, place: Place) -> ExecutionNotice | None:
-    found = find_order_notice(connection, (change.broker.lei or "", place.investor), place.order, place.day)
-    return found.sent if found and not found.is_released else None
 
 
 def _keeps_busted_shares(change: Message, target: ExecutionNotice, echo: Mapping[str, str]) -> bool:
     """Return whether a bust repeats the quantity of the very report whose execution it cancels."""
-    cited = echo[_CORRECTED_EXECUTION]
-    # With the cited ExecID as its own, it may be the resend of a bust that has become the report.
-    if echo.items().isdisjoint(_BUSTS) or cited == echo.get(_EXECUTION):
+    if echo.items().isdisjoint(_BUSTS):
         return False
     is_same = isinstance(change, ExecutionNotice) and change.block.quantity == target.block.quantity
-    return is_same and cited in list_orders(target, LinkKind.EXECUTION)
+    return is_same and echo[_CORRECTED_EXECUTION] in list_orders(target, LinkKind.EXECUTION)
 
 
-def _reject(sent: RewriteContext, cited: str, text: CodedText, held: list[ExecutionNotice]) -> DirectReply:
+def _reject(sent: RewriteContext, cited: str, text: CodedText, held: list[str]) -> DirectReply:
     problem = build_problem(field=_CORRECTED_EXECUTION, value=cited, rule=Rule.STRUCTURE, text=text)
-    objections = tuple(Stance(StanceKind.CORRECTS, one.reference) for one in held)
+    objections = tuple(Stance(StanceKind.CORRECTS, one) for one in held)
     reply = reject_valid_message(sent.client, sent.ready, problem)
     return replace(reply, objections=objections, has_resolved_objections=True)

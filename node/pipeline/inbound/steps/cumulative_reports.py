@@ -252,13 +252,24 @@ def _find_busted(
     if cited and (named := find_order_notice(connection, parties, order, cited[0].terms.trade_date)):
         return named
     last = find_order_notice(connection, parties, order, None)
-    if last is None or day is None:
+    if last is None or (
+        is_other_order(bust, last.sent) and names_other_security(bust, echo, last.sent.terms)
+    ):
+        return None
+    if day is None:
         return last
     # It is dated otherwise and cites another fill, so only the client's order number can still tie them.
     is_tied = not list_orders(bust, LinkKind.CLIENT_ORDER).isdisjoint(
         list_orders(last.sent, LinkKind.CLIENT_ORDER)
     )
     return last if is_tied else None
+
+
+def names_other_security(change: Message, echo: Mapping[str, str], terms: Terms) -> bool:
+    """Return whether a bust or correction has another ISIN than some terms, if both have one."""
+    own = change.terms.instrument if isinstance(change, ExecutionNotice) else load_control_values(echo)
+    isin = own.isin
+    return None not in (isin, terms.instrument.isin) and isin != terms.instrument.isin
 
 
 def read_stated_day(echo: Mapping[str, str]) -> date | None:

@@ -18,7 +18,8 @@ FIRST_FILL = (THURSDAY, "17=F1|39=1|151=400|14=300")
 RECURS, GOES_ON = (FRIDAY, "37=B1|17=E7"), (FRIDAY, "37=B1|11=O1|17=E7|14=1000|425=300|426=1000")
 TODAY, UNDATED = "75=20261120|64=20261125|60=20261120-07:00:00", "75=|64=20261125|60=20261120-07:00:00"
 PART = "17=E2|19=F1|150=H|39=4|14=400"
-OTHER_REPORT, SAME_QUANTITY = "belongs to your report E1 of 2026-11-19", "repeats its total quantity"
+OTHER_REPORT, SAME_QUANTITY = "may belong to your E1 of 2026-11-19", "repeats its total quantity"
+KDDI = "48=JP3496400007"
 FRIDAYS_FILL = (FRIDAY, "37=B1|17=F1|39=1|151=100|14=200")
 
 CHANGES = {  # the reports after Thursday's two, the last one's rejection, and the instructions of both days
@@ -40,9 +41,20 @@ CHANGES = {  # the reports after Thursday's two, the last one's rejection, and t
         OTHER_REPORT,
         [],
     ),
+    "a fill that was not sent": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300")], OTHER_REPORT, [300]),
+    "and another ClOrdID": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300|11=O9")], "", [300, 700]),
+    "and no ClOrdID": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300|11=")], "", [300, 700]),
+    "and another security": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300", KDDI)], "", [300, 700]),
+    "and an earlier date": ([(THURSDAY, PART, "19=F0|39=1|151=300|75=20261118")], "", [300, 700]),
+    "the undated bust of another order's only fill": (
+        [(*FRIDAYS_FILL, KDDI, "17=F2"), (*FRIDAYS_FILL, KDDI, BUST, UNDATED, "19=F2")],
+        "",
+        [300, 700],
+    ),
     "a correction of the trade date": ([(THURSDAY, CORRECT, TODAY)], OTHER_REPORT, [300]),
     "a correction with a new OrderID": ([(THURSDAY, CORRECT, "37=B9|6=990")], OTHER_REPORT, [300]),
     "a new OrderID and no ClOrdID": ([(THURSDAY, CORRECT, "37=B9|11=|14=50")], "", [300, 700]),
+    "other numbers altogether": ([(THURSDAY, PART, "37=B0|11=O0|14=50")], "", [300, 700]),
     "a new OrderID on another day": ([(THURSDAY, CORRECT, TODAY, "37=B9|14=50")], "", [300, 700]),
     "a fill that only cites one": ([(THURSDAY, TODAY, "17=E2|19=E1|14=50")], "", [300, 700]),
     "a bust with unchanged totals": ([(THURSDAY, "17=E2|19=E1|150=H")], SAME_QUANTITY, [300]),
@@ -77,6 +89,43 @@ async def test_a_multi_day_orders_bust_of_an_earlier_day_holds_that_day(tmp_path
             await desks.send(BROKER, "8", *together)
         await book(desks, "O1")
         assert ([OTHER_REPORT in one for one in list_rejected(desks)], list_instructed(desks)) == ([True], [])
+
+
+TODAYS_FILL = (*GOES_ON, "17=F1|39=1|151=100|14=800|425=100")
+LATE_BUST = (*GOES_ON, PART, "14=700")
+WORKING = {  # Thursday's last report, Friday's reports, and whether Thursday's instructed trade gets an item
+    "booked while it works": ("39=1|151=300", [(THURSDAY, PART, TODAY, "39=1|151=600")], True),
+    "it has ended on Friday": ("39=1|151=300", [GOES_ON, LATE_BUST], True),
+    "the cited fill was not sent": ("39=1|151=300", [GOES_ON, (*LATE_BUST, "19=F0")], True),
+    "but Friday's totals change": ("39=1|151=300", [GOES_ON, (*LATE_BUST, "19=F0|425=200")], False),
+    "another security": ("39=1|151=300", [(THURSDAY, PART, TODAY, "39=1|151=600", KDDI)], False),
+    "another ClOrdID": ("39=1|151=300", [(THURSDAY, PART, TODAY, "39=1|151=600|11=O9")], False),
+    "another order's report": ("37=B8", [(THURSDAY, PART, TODAY, "39=1|151=600")], False),
+    "the ExecID recurs": ("150=3|39=3", [TODAYS_FILL, GOES_ON, LATE_BUST], True),
+    "and Friday's totals change": ("150=3|39=3", [TODAYS_FILL, GOES_ON, (*LATE_BUST, "425=200")], False),
+    "and that bust is resent": (
+        "150=3|39=3",
+        [TODAYS_FILL, GOES_ON, (*LATE_BUST, "425=200"), (*LATE_BUST, "425=200|97=Y")],
+        False,
+    ),
+    "and Friday has no report yet": ("150=3|39=3", [TODAYS_FILL, (*LATE_BUST, "39=1|151=50|425=50")], False),
+}
+
+
+@pytest.mark.parametrize("name", WORKING)
+async def test_a_change_with_todays_date_reaches_an_earlier_days_booking(tmp_path, name):
+    last, later, has_item = WORKING[name]
+    async with open_desks(tmp_path) as desks:
+        await desks.send(BROKER, "8", report(*FIRST_FILL), report(THURSDAY, last))
+        await book(desks, "O1")
+        for parts in later:
+            await desks.send(BROKER, "8", report(*parts))
+        conflicts = [one for one in desks.queue(BROKER) if one.conflict]
+        assert (list_instructed(desks), len(conflicts), len(list_rejected(desks))) == (
+            [700],
+            has_item,
+            has_item,
+        )
 
 
 async def test_an_instructed_trade_gets_an_item(tmp_path):

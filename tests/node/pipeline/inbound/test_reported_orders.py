@@ -381,19 +381,19 @@ async def test_open_reports_follow_the_vote_for_version_7(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("report", "is_asked"),
+    ("report", "rejection"),
     [
-        ("150=G|39=2|19=Ea|151=0|14=1000|6=98", True),
-        ("150=G|39=1|19=Ea|151=100|14=900|6=99", True),
-        ("150=3|39=3|151=0|14=1000|6=99", True),
-        ("150=G|39=2|19=Ea|151=0|14=1000|6=98|75=20261120", False),
-        ("150=3|39=3|151=0|14=1000|6=99|75=20261124", False),
-        ("150=G|39=1|19=E9|151=100|14=900|6=99", False),
-        ("150=3|39=3|151=0|14=500|6=99", False),
-        ("150=F|39=2|151=0|14=1000|6=99", False),
+        ("150=G|39=2|19=Ea|151=0|14=1000|6=98", "was reported for 2026-11-20"),
+        ("150=G|39=1|19=Ea|151=100|14=900|6=99", "was reported for 2026-11-20"),
+        ("150=3|39=3|151=0|14=1000|6=99", "was reported for 2026-11-20"),
+        ("150=G|39=2|19=Ea|151=0|14=1000|6=98|75=20261120", ""),
+        ("150=3|39=3|151=0|14=1000|6=99|75=20261124", ""),
+        ("150=G|39=1|19=E9|151=100|14=900|6=99", "may belong to your Ea of 2026-11-20"),
+        ("150=3|39=3|151=0|14=500|6=99", ""),
+        ("150=F|39=2|151=0|14=1000|6=99", ""),
     ],
 )
-async def test_the_time_of_a_late_report_moves_no_trade_to_another_day(tmp_path, report, is_asked):
+async def test_the_time_of_a_late_report_moves_no_trade_to_another_day(tmp_path, report, rejection):
     firms = Firms(tmp_path)
     broker = firms.scene.sp1
     async with running(firms.scene):
@@ -403,4 +403,4 @@ async def test_the_time_of_a_late_report_moves_no_trade_to_another_day(tmp_path,
         await firms.send(broker, "8", f"37=Ba|11=a|17=E2|{report}", dates)
         await firms.scene.settled()
         answers = [one.raw.decode() for one in broker.link.to("broker") if b"379=E2" in one.raw]
-        assert ["was reported for 2026-11-20" in one for one in answers] == [True] * is_asked
+        assert [rejection in one for one in answers] == [True] * bool(rejection)
