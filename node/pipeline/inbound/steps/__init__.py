@@ -2,6 +2,7 @@
 
 Start here:
     rewrites                lists and runs all rewrites: each one's purpose, conditions and place in the order
+    rewrite_types           what a rewrite declares, is given and returns
     traits                  the conditions: facts about the sender, format, mapping and matching version
 
 Trades that were sent before:
@@ -33,10 +34,12 @@ Corrections and later reports:
     citations               rejects a message that does not fit the one that it cites; drops a filler link
     correction_blockers     explains why a message cannot be corrected now, and what to do first
     correction              corrections of rejected messages, or of one fund of a message
+    early_cancellations     cancels a message that has not been submitted yet
     cancelled_corrections   reads the cancellation of a correction as the sender's format means it
     earlier_names           keeps a replaced message's references that the counterparty still uses
     cumulative_reports      cumulative execution reports, each replacing the previous one
     execution_ids           tells execution reports apart whose ExecID recurs on another day
+    cited_executions        rejects a bust or correction that misses the execution that it cites
     late_reports            keeps the time of a correction or "done for day" from dating its trade
     earlier_formats         takes the order format from an order's earlier reports
 

@@ -52,6 +52,7 @@ from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import find_unknown_security, link_earlier_report
 from node.pipeline.inbound.steps.earlier_formats import with_earlier_format
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
+from node.pipeline.inbound.steps.early_cancellations import cancel_unsubmitted
 from node.pipeline.inbound.steps.execution_ids import with_unique_execution
 from node.pipeline.inbound.steps.implied_block import with_implied_block
 from node.pipeline.inbound.steps.late_reports import check_late_report
@@ -76,7 +77,6 @@ from node.pipeline.inbound.steps.rewrite_types import (
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, attests_trades, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
-from node.pipeline.inbound.steps.unsubmitted import cancel_unsubmitted
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
 
