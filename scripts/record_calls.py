@@ -81,7 +81,9 @@ def trace(run: Callable[[], Any]) -> tuple[Any, Branches]:
     branches, package = Branches(), str(ROOT / "canonical")
 
     def enter(frame: FrameType, _event: str, _argument: object) -> Any:
-        file, last = frame.f_code.co_filename, frame.f_lineno
+        if not (file := frame.f_code.co_filename).startswith(package):
+            return None
+        last = frame.f_lineno
 
         def step(frame: FrameType, event: str, _argument: object) -> Any:
             nonlocal last
@@ -89,7 +91,7 @@ def trace(run: Callable[[], Any]) -> tuple[Any, Branches]:
             last = frame.f_lineno
             return step
 
-        return step if file.startswith(package) else None
+        return step
 
     sys.settrace(enter)
     try:

@@ -61,7 +61,7 @@ CONTRACTS = {
 NEWEST = "matching/9"
 """The matching version that new networks start with."""
 
-DRAFTS = frozenset({"matching/9"})
+DRAFTS = frozenset[str]()
 """Versions that may still change. A release has none."""
 
 SPEAKING_FIRST = frozenset(

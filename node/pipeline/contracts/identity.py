@@ -29,6 +29,7 @@ RELEASED = {
     "matching/6": "515fd6c58814b09e8923fad5d6926d299661d1e9b325862dc8a746f742375c89",
     "matching/7": "8ef885b2934d094c71e1a0e36470383d7cd4795eb4d5c8de5aa3cccb740d86f7",
     "matching/8": "5c44015d96459f76e24d00b71a2d63f2103423b85c94cf2bb4a48a246fc71b31",
+    "matching/9": "58d081fe958260acce713250d2484d9a6e41123d7a6c53e98204c9d275b55f56",
 }
 """The digests of the versions that are closed, by their names: networks vote for these."""
 
