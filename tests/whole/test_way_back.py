@@ -198,6 +198,8 @@ def withdraw_after_finality(close: Close) -> None:
     for folder in close.folders.values():
         done("node", "finalize", folder)
     close.cut_link(WITHDRAWN)
+    # Until its link has taken them, the broker's provider would withdraw its own instructions too.
+    close.expect(BROKER, (*OF_CLOSE, BACK, AGAIN, WITHDRAWN), (CANCELLED,))
     close.cancel(WITHDRAWN)
     manager, query = close.firms.at[MANAGER], "SELECT 1 FROM instruction WHERE dispatched = 'withdrawn'"
     until(lambda: len(close.firms.rows(manager, query)) == 2)
