@@ -3,7 +3,8 @@
 Each sentence of the text is written where the fault is found; problem_text joins them.
 """
 
-from dataclasses import dataclass, field
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
 from datetime import date
 
 from pydantic import BaseModel
@@ -15,7 +16,7 @@ from adapters.messages import code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.identifiers import Party
-from canonical.journal.stances import Stance
+from canonical.journal.stances import Stance, StanceKind
 from canonical.message import Kind, Role
 from canonical.problems import Problem
 from canonical.result import Source
@@ -95,6 +96,20 @@ def build_rejection(
     fits_no_answer = unread or not mapped.reference
     name = "" if client.format.last_refusal and fits_no_answer else name
     return DirectReply(name, echo, answer, content=mapped, objections=read_stated(mapped))
+
+
+def hold_trades(rejection: DirectReply, references: Sequence[str]) -> DirectReply:
+    """Make a rejected report object to earlier messages, given by their references on the ledger.
+
+    It counts as a change of the first, so an accepted change of that message resolves the rejection.
+    """
+    target = CANCELS if CANCELS in rejection.echo else REPLACES
+    return replace(
+        rejection,
+        echo={**rejection.echo, target: references[0]},
+        objections=tuple(Stance(StanceKind.CORRECTS, one) for one in references),
+        has_resolved_objections=True,
+    )
 
 
 def _read_deal(client: Client, mapped: MappingResult) -> StatedDeal:

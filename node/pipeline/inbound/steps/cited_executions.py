@@ -6,7 +6,6 @@ its engine may date every message today. So nothing is replaced, and the rejecti
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -14,12 +13,11 @@ from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
 from canonical.contracts.facade import Half, links_of, list_references, named
 from canonical.identifiers import LinkKind
-from canonical.journal.stances import Stance, StanceKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.problems import Rule
 from canonical.submission import Submission
 from canonical.trade import Terms
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, hold_trades
 from node.pipeline.clients.message_parser import reject_valid_message
 from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.executions import (
@@ -173,6 +171,4 @@ def _keeps_busted_shares(change: Message, target: ExecutionNotice, echo: Mapping
 
 def _reject(sent: RewriteContext, cited: str, text: CodedText, held: list[str]) -> DirectReply:
     problem = build_problem(field=_CORRECTED_EXECUTION, value=cited, rule=Rule.STRUCTURE, text=text)
-    objections = tuple(Stance(StanceKind.CORRECTS, one) for one in held)
-    reply = reject_valid_message(sent.client, sent.ready, problem)
-    return replace(reply, objections=objections, has_resolved_objections=True)
+    return hold_trades(reject_valid_message(sent.client, sent.ready, problem), held)

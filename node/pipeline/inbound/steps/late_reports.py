@@ -19,14 +19,13 @@ from adapters.mapping.machine_values import fix_time_to_iso
 from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.identifiers import LinkKind
-from canonical.journal.stances import Stance, StanceKind
 from canonical.message import ExecutionNotice, Message
 from canonical.problems import Rule
 from canonical.security import YEARS
 from node.core.store.raw_table import StoredArrival
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.control_values import load_control_values
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, hold_trades
 from node.pipeline.clients.message_parser import ParsedSubmission, find_mapping, reject_valid_message
 from node.pipeline.clients.open_orders import build_order_key
 from node.pipeline.history.executions import list_cited, list_orders
@@ -98,8 +97,7 @@ def check_late_report(
         problem = build_problem(
             field=_TRADE_DATE, rule=Rule.REQUIRED, text=CodedText("report_of_several_days")
         )
-        objections = tuple(Stance(StanceKind.CORRECTS, one.reference) for one in named)
-        return replace(reject_valid_message(client, ready, problem), objections=objections)
+        return hold_trades(reject_valid_message(client, ready, problem), [one.reference for one in named])
     if (other := _find_other_day(connection, client, directory, ready.name, report, ready.echo)) is None:
         return None
     assert isinstance(report, ExecutionNotice), "no other report has a date"
@@ -112,7 +110,7 @@ def check_late_report(
     # A report that only repeats the totals says nothing against the trade.
     if other.notice is None or other.notice.block == report.block:
         return replace(reply, objections=())
-    return replace(reply, objections=(Stance(StanceKind.CORRECTS, other.notice.reference),))
+    return hold_trades(reply, [other.notice.reference])
 
 
 def is_undated(client: Client, name: str, echo: Mapping[str, str]) -> bool:

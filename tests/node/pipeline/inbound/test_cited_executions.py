@@ -161,6 +161,28 @@ async def test_the_hold_ends_when_the_change_comes_again_with_its_date(tmp_path)
         assert list_instructed(desks) == [700]
 
 
+MISDATED, STAYS_OPEN = (THURSDAY, PART, TODAY), "39=1|151=300"
+RESENDS = {  # a rejected change, the next report, and whether the rejection then stays in the queue
+    "the same ExecID": (MISDATED, (THURSDAY, PART), False),
+    "a new ExecID": (MISDATED, (THURSDAY, PART, "17=E3"), False),
+    "it had no date": ((THURSDAY, CORRECT, "6=990", UNDATED), (THURSDAY, CORRECT, "6=990|17=E3"), False),
+    "the order stays open": ((*MISDATED, STAYS_OPEN), (THURSDAY, PART, STAYS_OPEN, "17=E3"), False),
+    "nothing remains": ((THURSDAY, "17=E2|19=E1|150=H"), (THURSDAY, BUST, "17=E3"), False),
+    "a new trade with its figures": (MISDATED, (THURSDAY, TODAY, "17=E3|14=400"), True),
+    "the old totals again": (MISDATED, (THURSDAY, "17=E3|150=3|39=3"), True),
+}
+
+
+@pytest.mark.parametrize("name", RESENDS)
+async def test_an_accepted_change_of_the_held_report_ends_the_rejection(tmp_path, name):
+    rejected, later, stays = RESENDS[name]
+    async with open_desks(tmp_path) as desks:
+        for parts in (FIRST_FILL, (THURSDAY,), rejected, later):
+            await desks.send(BROKER, "8", report(*parts))
+        items = [one for one in desks.queue(BROKER) if one.cause == "rejected"]
+        assert (len(list_rejected(desks)), len(items)) == (1, stays)
+
+
 async def test_a_correction_of_the_asset_manager_holds_the_first_ones_trade(tmp_path):
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", report(THURSDAY), report(THURSDAY, CORRECT, "448=RIVLJPJT"))
