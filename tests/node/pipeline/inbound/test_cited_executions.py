@@ -1,13 +1,16 @@
 """A bust or correction changes the report with the execution that it cites, or else holds its trade."""
 
 import pytest
+from desk_messages import CANCEL
 from scenes.nodes.desk_scene import open_desks
-from scenes.nodes.network_setup import BROKER
+from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.trading.two_days import (
     BUST,
     CORRECT,
     FRIDAY,
+    FUND,
     THURSDAY,
+    TRADES,
     book,
     list_instructed,
     list_rejected,
@@ -18,6 +21,8 @@ FIRST_FILL = (THURSDAY, "17=F1|39=1|151=400|14=300")
 RECURS, GOES_ON = (FRIDAY, "37=B1|17=E7"), (FRIDAY, "37=B1|11=O1|17=E7|14=1000|425=300|426=1000")
 TODAY, UNDATED = "75=20261120|64=20261125|60=20261120-07:00:00", "75=|64=20261125|60=20261120-07:00:00"
 PART = "17=E2|19=F1|150=H|39=4|14=400"
+KEEPS, UNSENT = "17=E2|19=F1|150=H", "19=F0|39=1|151=300"
+WEDNESDAY = (THURSDAY, "75=20261118|64=20261120|60=20261118-06:00:00|11=O0")
 OTHER_REPORT, SAME_QUANTITY = "may belong to your E1 of 2026-11-19", "repeats its total quantity"
 KDDI = "48=JP3496400007"
 FRIDAYS_FILL = (FRIDAY, "37=B1|17=F1|39=1|151=100|14=200")
@@ -42,6 +47,11 @@ CHANGES = {  # the reports after Thursday's two, the last one's rejection, and t
         [],
     ),
     "a fill that was not sent": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300")], OTHER_REPORT, [300]),
+    "and an older order had its ExecID": (
+        [(*WEDNESDAY, "17=F0|39=1|151=400|14=300"), (*WEDNESDAY, "17=E0"), (THURSDAY, PART, TODAY, UNSENT)],
+        OTHER_REPORT,
+        [300],
+    ),
     "and another ClOrdID": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300|11=O9")], "", [300, 700]),
     "and no ClOrdID": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300|11=")], "", [300, 700]),
     "and another security": ([(THURSDAY, PART, TODAY, "19=F0|39=1|151=300", KDDI)], "", [300, 700]),
@@ -53,11 +63,17 @@ CHANGES = {  # the reports after Thursday's two, the last one's rejection, and t
     ),
     "a correction of the trade date": ([(THURSDAY, CORRECT, TODAY)], OTHER_REPORT, [300]),
     "a correction with a new OrderID": ([(THURSDAY, CORRECT, "37=B9|6=990")], OTHER_REPORT, [300]),
+    "and its ExecID has recurred": (
+        [(FRIDAY,), (FRIDAY, CORRECT, "37=B9|6=990")],
+        "may belong to your E1-20261120",
+        [700],
+    ),
     "a new OrderID and no ClOrdID": ([(THURSDAY, CORRECT, "37=B9|11=|14=50")], "", [300, 700]),
     "other numbers altogether": ([(THURSDAY, PART, "37=B0|11=O0|14=50")], "", [300, 700]),
     "a new OrderID on another day": ([(THURSDAY, CORRECT, TODAY, "37=B9|14=50")], "", [300, 700]),
     "a fill that only cites one": ([(THURSDAY, TODAY, "17=E2|19=E1|14=50")], "", [300, 700]),
     "a bust with unchanged totals": ([(THURSDAY, "17=E2|19=E1|150=H")], SAME_QUANTITY, [300]),
+    "the report has overtaken a fill's bust": ([(THURSDAY, KEEPS)], "", [300, 700]),
     "a correction with unchanged totals": ([(THURSDAY, CORRECT)], "", [300, 700]),
     "a bust that the report has already": ([(THURSDAY, "17=E2|19=F0|150=H")], "", [300, 700]),
     "a bust's resend with its fill's ExecID": ([(THURSDAY, "19=E1|150=H|97=Y")], "", [300, 700]),
@@ -128,6 +144,23 @@ async def test_a_change_with_todays_date_reaches_an_earlier_days_booking(tmp_pat
         )
 
 
+async def test_a_change_that_is_sent_with_the_earlier_days_report_finds_it(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        await desks.send(BROKER, "8", report(THURSDAY), report(THURSDAY, PART, TODAY, UNSENT))
+        await book(desks, "O1")
+        assert ([OTHER_REPORT in one for one in list_rejected(desks)], list_instructed(desks)) == ([True], [])
+
+
+async def test_a_cancelled_trades_report_does_not_stop_its_rebooking_on_another_day(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        await desks.send(BROKER, "8", report(THURSDAY))
+        await book(desks, "O1")
+        await desks.state(INVESTOR, "J", "X1", block=TRADES["O1"], order="O1", action=CANCEL, earlier="JO1")
+        await desks.state(BROKER, "AK", "X2", block=TRADES["O1"], fund=FUND, action=CANCEL, earlier="CO1")
+        await desks.send(BROKER, "8", report(THURSDAY, CORRECT, TODAY))
+        assert (list_instructed(desks, "CANC"), list_rejected(desks)) == ([700], [])
+
+
 async def test_an_instructed_trade_gets_an_item(tmp_path):
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", report(THURSDAY))
@@ -188,3 +221,13 @@ async def test_a_correction_of_the_asset_manager_holds_the_first_ones_trade(tmp_
         await desks.send(BROKER, "8", report(THURSDAY), report(THURSDAY, CORRECT, "448=RIVLJPJT"))
         await book(desks, "O1")
         assert ([OTHER_REPORT in one for one in list_rejected(desks)], list_instructed(desks)) == ([True], [])
+
+
+@pytest.mark.parametrize("again", ["34=9", "34=9|97=Y"])
+async def test_a_working_orders_bust_may_come_again_after_its_last_report(tmp_path, again):
+    bust = (THURSDAY, KEEPS, "39=1|151=300")
+    async with open_desks(tmp_path) as desks:
+        for parts in (FIRST_FILL, bust, (THURSDAY, "150=3|39=3"), (*bust, again)):
+            await desks.send(BROKER, "8", report(*parts))
+        await book(desks, "O1")
+        assert (list_rejected(desks), list_instructed(desks)) == ([], [700])
