@@ -48,13 +48,13 @@ def demo(
             summarize = stage.print_short_summary if stay else stage.print_summary
             (stage.print_details if details else summarize)(report, make_console(markup=True))
 
-    def tell_tour(report: stage.DemoReport, address: str) -> None:
+    def print_tour(report: stage.DemoReport, address: str) -> None:
         tell(report)
         stage.print_tour_address(address, make_console(markup=True, stderr=as_json))
 
     options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay, days=days)
     try:
-        report = stage.run_demo(options, tell_tour if stay else None)
+        report = stage.run_demo(options, print_tour if stay else None)
     except stage.DemoError as error:
         raise SetupError(str(error)) from error
     if not stay:

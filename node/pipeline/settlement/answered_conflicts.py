@@ -57,7 +57,7 @@ def get_capability(cause: Cause) -> Capability:
 
 
 class _Answered(NamedTuple):
-    """What the answers about one firm's messages cover. upto: by the notes of release 0.9.0."""
+    """The extent of the answers about one firm's messages. upto: by the notes of release 0.9.0."""
 
     marks: frozenset[str]
     upto: int

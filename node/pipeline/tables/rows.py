@@ -156,7 +156,7 @@ class Row:
 
 
 class _StatedSecurity(NamedTuple):
-    """What a row states of its security. names, columns: with the columns of its names and its codes."""
+    """A row's security, as stated. names, columns: with the columns of its names and its codes."""
 
     codes: Sequence[StatedCode]
     names: Sequence[tuple[int, str]]

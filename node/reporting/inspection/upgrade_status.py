@@ -43,7 +43,7 @@ class AwaitedHost(OutputModel):
 
     @property
     def remedy(self) -> str:
-        """What is wrong with the host, and what to do."""
+        """The host's obstacle to the upgrade, with its remedy."""
         if self.release is not None:
             return f"{self.host} runs {self.release}: upgrade it first"
         return (

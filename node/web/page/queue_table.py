@@ -113,7 +113,7 @@ class QueueRow:
 
     @property
     def advice(self) -> Words | None:
-        """What to do, unless the row opens its trade's page, which says that."""
+        """The next step, unless the row opens its trade's page, which shows it."""
         return self.item.step if self.item.trade is None or self.item.link else None
 
     def described(self, say: Translator) -> str:

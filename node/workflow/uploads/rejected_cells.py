@@ -35,7 +35,7 @@ _CITING: Final = ("replaces", "cancels", "answers")
 
 
 class CellRole(Enum):
-    """What a cell says, which decides whether a user may change it."""
+    """The meaning of a cell, which decides whether a user may change it."""
 
     TRADE = auto()  # a term, figure, party or fund
     IDENTITY = auto()  # the message's own reference or kind, or the key of a row

@@ -21,7 +21,7 @@ _BYTES_SHOWN: Final = 96
 
 
 class EntryReading(NamedTuple):
-    """What a provider makes of an entry. digest, size: of the whole entry. ciphertext: its first bytes.
+    """An entry as one provider reads it. digest, size: of the whole entry. ciphertext: its first bytes.
 
     submission: None if none of the provider's keys opens the day secret.
     """
