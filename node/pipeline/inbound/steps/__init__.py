@@ -16,6 +16,7 @@ Parties and blocks:
     counterparty            finds the counterparty of a message that names none
     own_fund                resolves an asset manager's own name for a fund
     block_names             links blocks that both parties name alike; detects funds added to an allocation
+    reused_block_names      rejects a confirmation whose block reference belongs to another day's trade
     unnamed_advice          finds a confirmation's notice, and the reverse, if no link ties them
     block_totals            sums funds that are confirmed one by one without a total
     implied_block           derives the block of a broker that sends no execution notice

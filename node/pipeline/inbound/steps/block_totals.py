@@ -7,6 +7,7 @@ remainder.
 
 import sqlite3
 from collections.abc import Iterator
+from datetime import date
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -36,6 +37,7 @@ class ConfirmedFund(NamedTuple):
     quantity: Decimal
     price: Decimal
     gross: Decimal | None
+    trade_date: date
 
 
 def with_summed_block(
@@ -111,6 +113,13 @@ def list_confirmed_funds(
 ) -> list[ConfirmedFund]:
     """List the funds that the broker has confirmed under a block's name, on the ledger or on the way."""
     halves = find_sides_by_block(connection, pair_key(like), block)
+    return list_funds_of_sides(connection, like, block, halves)
+
+
+def list_funds_of_sides(
+    connection: sqlite3.Connection, like: Message, block: Link, halves: list[Half]
+) -> list[ConfirmedFund]:
+    """List the funds of some sides of a block, as they will be after the messages on the way."""
     known = [fund for half in halves for fund in _on_ledger(connection, half)]
     return _with_those_on_the_way(connection, like, block, known)
 
@@ -156,11 +165,12 @@ def _total(values: list[Decimal]) -> Decimal:
 
 def _confirmed(messages: tuple[Message, ...]) -> Iterator[ConfirmedFund]:
     for message in messages:
-        for fund in message.funds if isinstance(message, Confirmation) else ():
+        if not isinstance(message, Confirmation):
+            continue
+        for fund in message.funds:
             gross = fund.gross.amount if fund.gross is not None else None
-            yield ConfirmedFund(
-                message.reference, account_key(fund.account), fund.quantity, fund.price.value, gross
-            )
+            account, day = account_key(fund.account), message.terms.trade_date
+            yield ConfirmedFund(message.reference, account, fund.quantity, fund.price.value, gross, day)
 
 
 def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[ConfirmedFund]:
@@ -170,11 +180,12 @@ def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[Confirmed
             gross = line.figures.values.get("gross", "")
             amount = Decimal(gross) if gross and " " not in gross else None
             quantity, price = Decimal(line.figures.quantity), Decimal(line.figures.values["price"])
-            yield ConfirmedFund(statement.source.reference, line.account, quantity, price, amount)
+            reference, day = statement.source.reference, statement.terms.trade_date
+            yield ConfirmedFund(reference, line.account, quantity, price, amount, day)
 
 
 def _with_those_on_the_way(
-    connection: sqlite3.Connection, notice: ExecutionNotice, block: Link, known: list[ConfirmedFund]
+    connection: sqlite3.Connection, notice: Message, block: Link, known: list[ConfirmedFund]
 ) -> list[ConfirmedFund]:
     """Apply pending confirmations and cancellations to a block's `known` funds."""
     broker = notice.broker.lei or ""

@@ -67,6 +67,7 @@ from node.pipeline.inbound.steps.reuploads import (
     cite_standing_version,
     rewrite_reupload,
 )
+from node.pipeline.inbound.steps.reused_block_names import check_block_day
 from node.pipeline.inbound.steps.rewrite_types import (
     ALL_OTHERS,
     Rewrite,
@@ -413,6 +414,13 @@ REWRITES: Final = (
         "check_repeated_date",
         "Reject a new confirmation that repeats an agreed fund with another settlement date.",
         _check_repeated_date,
+        after={"drop_filler_reference": "A confirmation that seems to replace another is not checked."},
+    ),
+    Rewrite(
+        "check_block_day",
+        "Reject a new confirmation whose block reference belongs to a trade of another day.",
+        lambda sent, submission: check_block_day(sent.connection, submission) or submission,
+        when=(Trait.SINGLE_FUNDS,),
         after={"drop_filler_reference": "A confirmation that seems to replace another is not checked."},
     ),
     Rewrite(
