@@ -44,12 +44,14 @@ from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import (
     ACCOUNT,
+    ALLOCATION_ID,
     COMMISSION,
     IGNORED,
     NET,
     ORDER_FORMAT,
     PRICE,
     QUANTITY,
+    REFERENCE,
     REMARKS,
     SECURITY_NAME,
     SETTLEMENT_CURRENCY,
@@ -170,7 +172,8 @@ def ask_about_status(layout: Layout, row: GridRow, declared: Iterable[str]) -> s
             continue
         if not _may_be_status(layout, index, name, text):
             continue
-        proposed = SEND if _is_harmless_status(name, text) else ""
+        # "Cash" is a kind of trade, but in a row without any terms it is a payment.
+        proposed = SEND if _is_harmless_status(name, text) and _states_any_term(layout, row) else ""
         question = build_status_question(name_column(layout.table, index), text, proposed)
         action = read_action_word(text) if _OWN_STATUS.fullmatch(name) else ""
         if action in (AMEND, CANCEL) and layout.takes_plain_word(question):
@@ -292,6 +295,13 @@ def lacks_terms(layout: Layout, row: GridRow) -> bool:
     """Tell whether a row has no security, side, quantity or price, although the table has that column."""
     needed = filter(None, map(layout.columns.get, (SECURITY, SIDE, QUANTITY, PRICE)))
     return any(all(is_blank(row.cells[at].text) for at in columns) for columns in needed)
+
+
+def _states_any_term(layout: Layout, row: GridRow) -> bool:
+    """Tell whether a row says anything of a trade. A cancellation may have only its number."""
+    meanings = (REFERENCE, ALLOCATION_ID, ACTION, SECURITY, SIDE, QUANTITY, PRICE)
+    places = [at for one in meanings for at in layout.columns.get(one, ())]
+    return not places or not all(is_blank(row.cells[at].text) for at in places)
 
 
 def is_own_code(layout: Layout, row: GridRow, index: int) -> bool:

@@ -260,9 +260,11 @@ def test_a_feeds_heartbeats_are_proposed_as_no_trades_and_hide_no_question(tmp_p
     terms = {"type": "trade", "orderId": "O1", "broker": "BRKAJPJT", "isin": "JP3633400001", "side": "Buy"}
     terms |= {"tradeDate": "2026-11-20", "price": 2845, "currency": "JPY", "quantity": 100}
     trades = [terms | {"tradeId": f"T{number}", "account": f"F{number}"} for number in (1, 2)]
-    (tmp_path / "feed.json").write_text(json.dumps({"events": [*trades, *[{"type": "heartbeat"}] * 2]}))
+    others = [*[{"type": "heartbeat"}] * 2, {"type": "cash", "account": "F1", "currency": "JPY"}]
+    (tmp_path / "feed.json").write_text(json.dumps({"events": [*trades, *others]}))
     yakujo("init", "sp1")
     options = ("--sample=feed.json", f"--institution={MANAGER}", "--column=reference=orderId")
     yakujo("client", "add", "desk", "sp1", *options)
     proposed = {key: row["Proposed"] for key, row in read_questions().items()}
     assert (proposed["status:type: heartbeat"], proposed["column:tradeId"]) == ("skip", "allocation_id")
+    assert proposed["status:type: cash"] == "skip"
