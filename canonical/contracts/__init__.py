@@ -61,6 +61,9 @@ CONTRACTS = {
 NEWEST = "matching/9"
 """The matching version that new networks start with."""
 
+OLDEST_FOR_NEW_MESSAGES = "matching/8"
+"""The oldest version on which a node reads its clients' messages. Earlier ones only replay and audit."""
+
 DRAFTS = frozenset[str]()
 """Versions that may still change. A release has none."""
 
@@ -153,6 +156,12 @@ REMINDING = {
     "matching/8": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=8)),
     "matching/9": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=9)),
 }
+
+
+def takes_new_messages(contract: str) -> bool:
+    """Return whether a version, by its name or id, is OLDEST_FOR_NEW_MESSAGES or later, installed or not."""
+    number = contract.partition(":")[0].partition("/")[2]
+    return number.isdecimal() and int(number) >= int(OLDEST_FOR_NEW_MESSAGES.partition("/")[2])
 
 
 def is_list(key: str) -> bool:
