@@ -43,8 +43,8 @@ def main() -> None:
         release = Release(check_out(commit, Path(temporary) / commit), Path(temporary) / "node")
         release.run_scenario()
         kept.mkdir(exist_ok=True)
-        for command in ("trades", "stats"):
-            (kept / f"{command}.json").write_text(release.yakujo(command, "--json"), encoding="utf-8")
+        for name, command in (("trades", "list"), ("stats", "stats")):
+            (kept / f"{name}.json").write_text(release.yakujo("trade", command, "--json"), encoding="utf-8")
         pack(release.folder, kept / NODE)
         subprocess.run([sys.executable, SURFACE, release.code, kept], check=True)
     print(f"{kept / NODE}: {(kept / NODE).stat().st_size:,} bytes")

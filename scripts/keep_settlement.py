@@ -51,9 +51,9 @@ def main() -> None:
         release = Release(check_out(commit, Path(temporary) / commit), Path(temporary) / "node")
         _create_node(release)
         asyncio.run(_run_scenario(release))
-        for command in (("trades",), ("stats",), ("trace", "J-SETTLED")):
-            output = release.yakujo(*command, "--json")
-            (release.folder / "expected" / f"{command[0]}.json").write_text(output, encoding="utf-8")
+        for name, command in (("trades", "list"), ("stats", "stats"), ("trace", "history J-SETTLED")):
+            output = release.yakujo("trade", *command.split(), "--json")
+            (release.folder / "expected" / f"{name}.json").write_text(output, encoding="utf-8")
         pack(release.folder, KEPT / commit / ARCHIVE)
 
 
@@ -65,15 +65,15 @@ def _create_node(release: Release) -> None:
     link = link.replace("broker-files", "manager-fix")
     (clients / "manager-fix.toml").write_text(f"{MANAGER_CLIENT}\n[link]{link}")
     user = ("--full-name", "Approver", "--institution", scenario.MANAGER, "--role", "approve")
-    release.yakujo("page", "add", *user, "approver")
+    release.yakujo("user", "add", *user, "approver")
     (release.folder / "expected").mkdir()
 
 
 async def _run_scenario(release: Release) -> None:
     async with ClientSession(cookie_jar=DummyCookieJar(), headers={"Connection": "close"}) as session:
         with release.running():
-            user = await scenario.open_invitation(session, release.yakujo("page", "invite", "trial"))
-            approver = await scenario.open_invitation(session, release.yakujo("page", "invite", "approver"))
+            user = await scenario.open_invitation(session, release.yakujo("user", "invite", "trial"))
+            approver = await scenario.open_invitation(session, release.yakujo("user", "invite", "approver"))
             await scenario.add_ssi(user, approver, "F1")
             upload = await scenario.upload_trade(user, 100)
             await pressed(user, await confirmed(user, upload, party="YAKUJOTRIALBROKER023"))
@@ -86,7 +86,7 @@ async def _run_scenario(release: Release) -> None:
         with release.running():
             _agree(release, "HELD")
             _agree(release, "PARTS")
-            user = await scenario.open_invitation(session, release.yakujo("page", "invite", "trial"))
+            user = await scenario.open_invitation(session, release.yakujo("user", "invite", "trial"))
             export = await user.get("/funds.csv")
             (release.folder / "expected" / "funds.csv").write_bytes(export.text.encode())
 

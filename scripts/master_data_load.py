@@ -46,9 +46,9 @@ def measure(node: Path, port: str, size: tuple[int, int, int, int]) -> dict[str,
     (node / "funds.csv").write_text("account\n" + "".join(f"FUND{one}\n" for one in range(funds)))
     where = ("--network", node / "network.toml", "--number", 1, "--output", signed)
     _run("propose", "own-data", identity, node / "funds.csv", *where)
-    add = ("propose", "master-data") if voted else ("securities", "import")
+    add = ("propose", "master-data") if voted else ("data", "securities", "import")
     with _running(node):
-        _run("submit", signed, node, "--wait", 300)
+        _run("firm", "submit", signed, node, "--wait", 300)
         if private:
             _approve_funds(node, identity, private)
         for first in range(0, voted, _VOTED_AT_ONCE):
@@ -58,7 +58,7 @@ def measure(node: Path, port: str, size: tuple[int, int, int, int]) -> dict[str,
             costs["import"] = _run(*add, _write_list(node, range(imported), has_codes=True), node)
     for new in range(10**6, 10**6 + _RUNS):
         with _running(node) as start:
-            run = {"start": start, "trades": _run("trades", node)}
+            run = {"start": start, "trades": _run("trade", "list", node)}
             run["add one"] = _run(*add, _write_list(node, range(new, new + 1), has_codes=not voted), node)
         run["read 1,000 messages"] = _read_messages(node, "OWN7" if private else "FUND7") * 1000 / _MESSAGES
         costs |= {name: min(cost, costs.get(name, cost)) for name, cost in run.items()}
@@ -68,7 +68,7 @@ def measure(node: Path, port: str, size: tuple[int, int, int, int]) -> dict[str,
 def _approve_funds(node: Path, identity: Path, count: int) -> None:
     """Publish private funds as the investor's staff would, but many in each change."""
     _run("propose", "fund-management", identity, "--network", node, "--output", node / "grant.json")
-    _run("submit", node / "grant.json", node)
+    _run("firm", "submit", node / "grant.json", node)
     settings = load_settings(node / "node.toml")
     state, entries = load_current_state(settings), list[Entry]()
     for first in range(0, count, DETAILS_MAX):

@@ -440,7 +440,7 @@ def record_surface(checkout: Path, folder: Path) -> None:
         archive.extraction_filter = lambda member, _: member  # an argument is unknown to Debian's 3.11.2
         archive.extractall(temporary)  # noqa: S202 - our own archive
         sheets = Path(temporary) / "sheets"
-        _said(checkout, "stats", f"{temporary}/node", "--csv", str(sheets))
+        _said(checkout, "trade", "stats", f"{temporary}/node", "--csv", str(sheets))
         columns = {path.name: path.read_text().partition("\n")[0].split(",") for path in sheets.iterdir()}
     (folder / "sheets.json").write_text(format_json(columns) + "\n", encoding="utf-8")
 

@@ -92,11 +92,17 @@ class Recorder:
         """Record all that the commands and the API show. home: the folder of node.toml."""
         if not _list_firms(node):
             return
-        for command in (["refused", "--limit", "1000"], ["members"], ["decisions"], ["stats"], ["today"]):
+        for command in (
+            ["client", "rejections", "--limit", "1000"],
+            ["network", "members"],
+            ["network", "decisions"],
+            ["trade", "stats"],
+            ["trade", "breaks"],
+        ):
             self._run(node, home, *command)
-        for trade in self._run(node, home, "trades", "--limit", ALL) or ():
+        for trade in self._run(node, home, "trade", "list", "--limit", ALL) or ():
             self.add(f"trades {_name(node)}", trade["status"])
-            for fund in (self._run(node, home, "trace", trade["trade"]) or {}).get("settling", ()):
+            for fund in (self._run(node, home, "trade", "history", trade["trade"]) or {}).get("settling", ()):
                 if fund["state"] == "held":
                     self.add(f"holds {_name(node)}", fund)
         for firm in _list_firms(node):
@@ -119,7 +125,7 @@ class Recorder:
         with ThreadPoolExecutor(1) as pool:  # a command may start an event loop; ours stands still
             done = pool.submit(run).result()
         shown = json.loads(done.stdout) if done.stdout else None
-        self.add(f"commands {_name(node)} {arguments[0]}", [done.returncode, done.stderr, shown])
+        self.add(f"commands {_name(node)} {arguments[1]}", [done.returncode, done.stderr, shown])
         return shown
 
     async def get(self, node: Node, firm: str, path: str, name: str = "", /, **query: str):

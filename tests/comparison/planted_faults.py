@@ -22,7 +22,7 @@ FAULTS = {
     "a list miscounts funds": (
         ("node/reporting/inspection/trades.py", "=summary.funds_total", "=summary.funds_total + 1"),
         RANDOM,
-        "commands trades [][].funds_total",
+        "commands list [][].funds_total",
     ),
 }
 

@@ -104,7 +104,7 @@ class Consortium:
 
     def statuses(self, sp: str) -> list[str]:
         """The status of each trade that a node can read."""
-        return [row["status"] for row in as_data("trades", self.folder(sp))]
+        return [row["status"] for row in as_data("trade", "list", self.folder(sp))]
 
     def heads(self, *sps: str) -> set[tuple[int, str]]:
         """How far nodes are, and what they have come to: one if they agree."""

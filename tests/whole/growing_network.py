@@ -87,13 +87,13 @@ class GrowingNetwork(Consortium):
 
     def invite(self, sp: str) -> None:
         """Write an invitation at the founder."""
-        self.run("sp1", "invite", sp, "sp1", "--host", self.hosts["sp1"])
+        self.run("sp1", "network", "invite", sp, "sp1", "--host", self.hosts["sp1"])
 
     def join(self, sp: str) -> None:
         """Create an invited provider's node."""
         port = str(free_ports(3))
         options = ("--host", self.hosts[sp], "--port", port, "--bic", "SPBBJPJT")
-        done("join", self.root / f"{sp}.invitation.toml", self.folder(sp), *options)
+        done("network", "join", self.root / f"{sp}.invitation.toml", self.folder(sp), *options)
 
     def card(self, sp: str) -> Path:
         """Return the card that `join` wrote."""
@@ -101,11 +101,11 @@ class GrowingNetwork(Consortium):
 
     def admit(self, sp: str, voter: str) -> None:
         """Vote for a candidate."""
-        self.run(voter, "admit", self.card(sp), voter, "--wait", "120")
+        self.run(voter, "network", "admit", self.card(sp), voter, "--wait", "120")
 
     def pending(self, sp: str) -> list[str]:
         """List the open votes that a node has read."""
-        return [vote["act"] for vote in as_data("members", self.folder(sp))["pending"]]
+        return [vote["act"] for vote in as_data("network", "members", self.folder(sp))["pending"]]
 
     def has_store(self, sp: str) -> bool:
         """Return whether a member's nats-server could hold a replica."""

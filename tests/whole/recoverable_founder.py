@@ -89,7 +89,7 @@ class Founder(GrowingNetwork):
 
     def recovery(self, backups: str = "backups") -> tuple[str | Path, ...]:
         """Return the arguments of the command."""
-        return "recover", self.node, "--backups", self.root / backups, "--key", self.root / "key"
+        return "node", "recover", self.node, "--backups", self.root / backups, "--key", self.root / "key"
 
     def recover(self, *more: str | Path) -> CommandResult:
         """Run the command, and mount the clients' folders."""

@@ -148,9 +148,9 @@ class SpreadNetwork(CloseNetwork):
         """Yield the commands that add a node, with keys for its firms."""
         first, invitation = self.provider.folder, self._folder / f"{node.sp}.toml"
         host, wait = ("--host", "127.0.0.1"), ("--wait", "120")
-        yield "invite", node.sp, first, "--own", *host, "--output", invitation
-        yield "join", invitation, node.folder, *host, "--port", str(node.ledger_port)
-        yield "admit", node.folder / f"{node.sp}.join.toml", first, *wait
+        yield "network", "invite", node.sp, first, "--own", *host, "--output", invitation
+        yield "network", "join", invitation, node.folder, *host, "--port", str(node.ledger_port)
+        yield "network", "admit", node.folder / f"{node.sp}.join.toml", first, *wait
         for lei in (one.lei for one in self._firms if one.sp == node.sp):
             yield "keys", "add", node.folder, "--institution", lei
 

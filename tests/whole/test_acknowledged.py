@@ -26,7 +26,7 @@ def folder(tmp_path: Path) -> Iterator[Path]:
     assert made.returncode == 0, made.stderr
     with killed(folder) as daemon:
         daemon.drop("broker-files", folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", folder))
+        until(lambda: as_data("trade", "list", folder))
     yield folder
     server = folder / "data" / "nats"
     asyncio.run(stop_orphan(server / "nats.pid", str(server / "nats.conf"), seconds=10))
@@ -49,9 +49,9 @@ def test_a_message_outlives_two_kills_and_a_command_between_them(folder: Path):
         daemon.drop("manager-cp932", folder / "samples" / "allocations.csv")
         until(lambda: not (folder / "exchange" / "manager-cp932" / "in" / "allocations.csv").exists())
     with Daemon(folder):
-        until(lambda: [row["status"] for row in as_data("trades", folder)] == ["MAGR"])
+        until(lambda: [row["status"] for row in as_data("trade", "list", folder)] == ["MAGR"])
         until(lambda: all(queue["waiting"] == 0 for queue in as_data("status", folder)["deliveries"]))
-        [_, allocations] = as_data("trace", TRADE, folder)["messages"]
+        [_, allocations] = as_data("trade", "history", TRADE, folder)["messages"]
     answers = Counter((answer["client"], answer["status"]) for answer in allocations["deliveries"])
     assert answers == {("manager-cp932", "received"): 1, ("manager-cp932", "matched"): 1}
 

@@ -20,7 +20,7 @@ WAIT = ("--wait", "120")
 def test_three_members_of_which_one_has_three_nodes(tmp_path: Path):
     with running(tmp_path) as network, ExitStack() as stack:
         first, added = network.folder("sp1"), network.folder("sp1-b")
-        until(lambda: len(as_data("decisions", first)["installed"]) == 3)
+        until(lambda: len(as_data("network", "decisions", first)["installed"]) == 3)
         for sp in ("sp1-b", "sp1-c"):
             add_node(network, sp)
         serve_manager(network, "sp1-b")
@@ -42,9 +42,11 @@ def test_three_members_of_which_one_has_three_nodes(tmp_path: Path):
         trade(network, "sp1-b", 3)
         assert network.statuses("sp1-b") == ["MAGR"] * 3
         assert not (added / "data/nats/store").exists()
-        assert network.told("remove", "sp1-c", first, *WAIT)["in_effect"]
+        assert network.told("network", "remove", "sp1-c", first, *WAIT)["in_effect"]
         level(network, "sp1", "sp2", "sp1-b")
-        assert [one["sp"] for one in as_data("members", network.folder("sp2"))["added_nodes"]] == ["sp1-b"]
+        assert [one["sp"] for one in as_data("network", "members", network.folder("sp2"))["added_nodes"]] == [
+            "sp1-b"
+        ]
 
 
 def add_node(network: Consortium, sp: str) -> None:
@@ -59,9 +61,16 @@ def serve_manager(network: Consortium, sp: str) -> None:
     first, folder, signed = network.folder("sp1"), network.folder(sp), network.root / "delegation.json"
     done("keys", "add", folder, "--institution", MANAGER)
     done(
-        "delegate", network.identity(MANAGER), folder / "member.toml", "--network", first, "--output", signed
+        "firm",
+        "delegate",
+        network.identity(MANAGER),
+        folder / "member.toml",
+        "--network",
+        first,
+        "--output",
+        signed,
     )
-    network.told("submit", signed, first, *WAIT)
+    network.told("firm", "submit", signed, first, *WAIT)
     network.serve(sp, "manager-cp932")
     shared, file = network.root / "exchange", folder / "clients/manager-cp932.toml"  # on another machine
     (folder / "exchange").rename(shared)
@@ -84,9 +93,9 @@ def trade(network: Consortium, sp: str, number: int) -> None:
 
 
 def check_majorities(network: Consortium) -> None:
-    vote = network.told("remove", "sp3", network.folder("sp1"), *WAIT)
+    vote = network.told("network", "remove", "sp3", network.folder("sp1"), *WAIT)
     assert (vote["in_effect"], vote["needed"]) == (False, 2)
-    for command in (("remove", "sp3"), ("invite", "--own", "sp1-d")):
+    for command in (("network", "remove", "sp3"), ("network", "invite", "--own", "sp1-d")):
         refused = yakujo(*command, network.folder("sp1-b"))
         assert (refused.returncode, "is a node of sp1" in " ".join(refused.stderr.split())) == (2, True)
     assert asyncio.run(count_voting_servers(f"http://127.0.0.1:{network.first_port + 2}")) == 3
@@ -134,9 +143,9 @@ def test_a_lone_provider_gets_its_lost_ledger_from_an_added_node(tmp_path: Path)
         statement = ("--statement", tmp_path / "statement.toml")
         assert "to sp1-b." in " ".join(network.recover(*statement).stdout.split())
         for _ in range(2):
-            assert yakujo("recover", network.folder("sp1-b"), *statement).returncode == 1
+            assert yakujo("node", "recover", network.folder("sp1-b"), *statement).returncode == 1
         assert "continues the ledger" in network.recover(*statement).stdout
-        done("recover", network.folder("sp1-b"), *statement)
+        done("node", "recover", network.folder("sp1-b"), *statement)
         start(network, stack, "sp1", "sp1-b")
         level(network, "sp1", "sp1-b")
         assert sorted(one[1:] for one in network.list_instructions(unmarked=True)) == network.list_expected()

@@ -224,7 +224,7 @@ def test_statistics_are_those_of_the_command(node: ApiNode):
     for client, lei in ((node.broker, BROKER), (node.manager, MANAGER)):
         reply = client.get("/v1/statistics?by=15:00").json
         at = str(reply["position"])
-        printed = as_data("stats", node.folder, "--institution", lei, "--by", "15:00", "--at", at)
+        printed = as_data("trade", "stats", node.folder, "--institution", lei, "--by", "15:00", "--at", at)
         assert without_nothing(printed) == reply
         cards = client.get(f"/v1/scorecards?by=15:00&at={at}").json
         assert cards["cards"] == without_nothing(printed["cards"])

@@ -46,8 +46,8 @@ def count(folder: Path, rows: str) -> int:
 
 def ask(folder: Path) -> dict[str, Any]:
     return {
-        "trades": [as_data("trades", folder, "--status", status) for status in ("CANC", "MISM")],
-        "trace": [as_data("trace", name, folder) for name in (AGREED, CANCELLED)],
+        "trades": [as_data("trade", "list", folder, "--status", status) for status in ("CANC", "MISM")],
+        "trace": [as_data("trade", "history", name, folder) for name in (AGREED, CANCELLED)],
     }
 
 
@@ -67,18 +67,18 @@ def test_a_released_node_archives_its_past_while_it_serves_clients(release: str,
         until(lambda: any((folder / "old").glob("*.sealed")))
         daemon.drop(last_fund.parent.name, last_fund)
         until(lambda: count(folder, DELIVERED) > answers)
-        until(lambda: len(as_data("trades", folder, "--status", "MAGR")) == 2)
-        until(lambda: as_data("stats", folder)["total"]["not_final"] == 0)
-        stats = as_data("stats", folder)
+        until(lambda: len(as_data("trade", "list", folder, "--status", "MAGR")) == 2)
+        until(lambda: as_data("trade", "stats", folder)["total"]["not_final"] == 0)
+        stats = as_data("trade", "stats", folder)
         assert count(folder, "sealed_day") == 0
         (folder / "old" / "hold").unlink()
         until(lambda: '"an old day is sealed"' in daemon.logged())
         assert count(folder, f"reference WHERE reference IN ('{AGREED}', '{CANCELLED}')") == 0
-        assert list(missing(stats, as_data("stats", folder), MOVES_ON)) == []
+        assert list(missing(stats, as_data("trade", "stats", folder), MOVES_ON)) == []
         for message in new_trade:
             daemon.drop(message.parent.name, message)
-        until(lambda: len(as_data("trades", folder, "--status", "MAGR")) == 3)
+        until(lambda: len(as_data("trade", "list", folder, "--status", "MAGR")) == 3)
     assert list(missing(before, ask(folder))) == []
-    for command in (("audit",), ("scrub",), ("prove", AGREED)):
+    for command in (("ledger", "audit"), ("ledger", "scrub"), ("ledger", "prove", AGREED)):
         done = yakujo(*command, folder, *(("--output", tmp_path) if "prove" in command else ()))
         assert done.returncode == 0, done.stdout + done.stderr

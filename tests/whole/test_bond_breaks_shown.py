@@ -38,7 +38,7 @@ def test_each_break_is_shown(tmp_path: Path):
     node = api_node(tmp_path / "node")
     (tmp_path / "terms.csv").write_text(TERMS, encoding="utf-8")
     with node.daemon():
-        until(lambda: as_data("decisions", node.folder)["installed"])
+        until(lambda: as_data("network", "decisions", node.folder)["installed"])
         assert as_data("propose", "master-data", tmp_path / "terms.csv", node.folder)["in_effect"]
         [sony] = node.manager.get(f"/v1/securities?search={SONY}").json["securities"]
         assert sony["coupon"]["percent"] == "1.35"
@@ -50,13 +50,13 @@ def test_each_break_is_shown(tmp_path: Path):
         assert "broker counts 46 days" in node.manager.get("/v1/trades/accrued").body.decode()
         assert node.manager.get("/v1/today").status == 200
         for command in (
-            ("today",),
-            ("stats",),
-            *((one, name) for one in ("why", "trace") for name in BREAKS),
+            ("trade", "breaks"),
+            ("trade", "stats"),
+            *(("trade", one, name) for one in ("explain", "history") for name in BREAKS),
         ):
             ended = yakujo(*command, node.folder)
             assert (ended.returncode in (0, 1), ended.stderr) == (True, ""), command
-        today = " ".join(yakujo("today", node.folder).stdout.split())
+        today = " ".join(yakujo("trade", "breaks", node.folder).stdout.split())
         assert "you count 45 days, Example Securities counts 46 days" in today
         assert "Settlement currency: you have JPY, Example Securities has USD" in today
         assert as_data("status", node.folder)["alarms"] == []

@@ -39,7 +39,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     daemon = trial(tmp_path_factory.mktemp("trial") / "node")
     with daemon:
         daemon.drop("broker-files", daemon.folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", daemon.folder))
+        until(lambda: as_data("trade", "list", daemon.folder))
         yield daemon
 
 
@@ -58,7 +58,7 @@ def refused(*arguments: str | Path) -> str:
 
 
 def next_number(node: Daemon, institution: str) -> str:
-    found = as_data("members", node.folder)["institutions"]
+    found = as_data("network", "members", node.folder)["institutions"]
     return str(next(one["next_number"] for one in found if one["lei"] == institution))
 
 
@@ -74,74 +74,78 @@ def identity(node: Daemon, institution: str) -> Path:
 
 
 def test_members_shows_who_is_who(node: Daemon):
-    found = as_data("members", node.folder)
+    found = as_data("network", "members", node.folder)
     assert [(m["sp"], m["acts_for"]) for m in found["members"]] == [("sp1", [BROKER, MANAGER])]
     assert found["network"] == load_network(node.folder / "network.toml").id.hex()
-    shown = run_ok("members", node.folder)
+    shown = run_ok("network", "members", node.folder)
     for part in (found["network"], found["members"][0]["key"], "Example Securities", BROKER):
         assert part in shown
 
 
 def test_an_ineffective_act_is_rejected_before_it_is_published(node: Daemon, tmp_path: Path):
     """Nothing goes on the ledger that every node would skip."""
-    before = as_data("members", node.folder)["history"]
-    again = refused("admit", node.folder / "member.toml", node.folder)
+    before = as_data("network", "members", node.folder)["history"]
+    again = refused("network", "admit", node.folder / "member.toml", node.folder)
     assert "this change would have no effect: sp1 is already a member" in again
-    assert "the last member cannot be removed" in refused("remove", "sp1", node.folder)
-    assert "'SP 1' cannot be a provider's name" in refused("remove", "SP 1", node.folder)
-    assert "sp9 is not a member" in refused("remove", "sp9", node.folder)
+    assert "the last member cannot be removed" in refused("network", "remove", "sp1", node.folder)
+    assert "'SP 1' cannot be a provider's name" in refused("network", "remove", "SP 1", node.folder)
+    assert "sp9 is not a member" in refused("network", "remove", "sp9", node.folder)
     (tmp_path / "none.json").write_text("{}")
-    assert "is not a firm's statement" in refused("submit", tmp_path / "none.json", node.folder)
-    assert "cannot be read" in refused("submit", tmp_path / "absent.json", node.folder)
+    assert "is not a firm's statement" in refused("firm", "submit", tmp_path / "none.json", node.folder)
+    assert "cannot be read" in refused("firm", "submit", tmp_path / "absent.json", node.folder)
     (tmp_path / "vote.json").write_text('{"act":"remove_member","sp":"sp1"}')
-    assert "is a vote for members" in refused("submit", tmp_path / "vote.json", node.folder)
-    assert as_data("members", node.folder)["history"] == before
+    assert "is a vote for members" in refused("firm", "submit", tmp_path / "vote.json", node.folder)
+    assert as_data("network", "members", node.folder)["history"] == before
 
 
 def test_an_institution_acts_by_signed_statements(node: Daemon, tmp_path: Path):
     """Signed where its key is, submitted by a member, each once and in turn."""
     first = tmp_path / "first.json"
     made = run_ok(
-        "delegate", identity(node, MANAGER), node.folder / "member.toml",
+        "firm", "delegate", identity(node, MANAGER), node.folder / "member.toml",
         *signing(node, MANAGER, first), "--until", "2100-12-31",
     )  # fmt: skip
     assert f"{MANAGER} lets sp1 act for it until 2100-12-31" in made
-    shown = run_ok("submit", first, node.folder)
+    shown = run_ok("firm", "submit", first, node.folder)
     assert "in force from there on" in shown
-    assert "the next one is" in refused("submit", first, node.folder)
-    [institution] = [i for i in as_data("members", node.folder)["institutions"] if i["lei"] == MANAGER]
+    assert "the next one is" in refused("firm", "submit", first, node.folder)
+    [institution] = [
+        i for i in as_data("network", "members", node.folder)["institutions"] if i["lei"] == MANAGER
+    ]
     assert institution["delegations"] == [{"sp": "sp1", "until": "2100-12-31"}]
-    taken = refused("delegate", identity(node, MANAGER), node.folder / "member.toml",
+    taken = refused("firm", "delegate", identity(node, MANAGER), node.folder / "member.toml",
                     *signing(node, MANAGER, first))  # fmt: skip
     assert "exists and is not overwritten" in taken
     altered = tmp_path / "altered.json"
     other = tmp_path / "other.json"
-    run_ok("revoke", identity(node, MANAGER), "sp1", *signing(node, MANAGER, other))
+    run_ok("firm", "revoke", identity(node, MANAGER), "sp1", *signing(node, MANAGER, other))
     altered.write_text(other.read_text().replace("sp1", "sp2"))
-    assert "not signed by the firm's identity key" in refused("submit", altered, node.folder)
+    assert "not signed by the firm's identity key" in refused("firm", "submit", altered, node.folder)
 
 
 def test_an_institution_may_change_its_identity(node: Daemon, tmp_path: Path):
     heir = tmp_path / "heir"
-    run_ok("identity", heir, "--institution", BROKER)
-    assert "not overwritten" in refused("identity", heir, "--institution", BROKER)
+    run_ok("firm", "identity", heir, "--institution", BROKER)
+    assert "not overwritten" in refused("firm", "identity", heir, "--institution", BROKER)
     statement = tmp_path / "identity.json"
-    run_ok("replace-identity", identity(node, BROKER), heir, *signing(node, BROKER, statement))
-    assert "in force" in run_ok("submit", statement, node.folder)
+    run_ok("firm", "replace-identity", identity(node, BROKER), heir, *signing(node, BROKER, statement))
+    assert "in force" in run_ok("firm", "submit", statement, node.folder)
     late = tmp_path / "late.json"
     run_ok("keys", "shred", identity(node, BROKER), LONG_AGO, *signing(node, BROKER, late))
-    assert "not signed by the firm's identity key" in refused("submit", late, node.folder)
-    wrong = refused("replace-identity", heir, identity(node, MANAGER), *signing(node, BROKER, tmp_path / "x"))
+    assert "not signed by the firm's identity key" in refused("firm", "submit", late, node.folder)
+    wrong = refused(
+        "firm", "replace-identity", heir, identity(node, MANAGER), *signing(node, BROKER, tmp_path / "x")
+    )
     assert f"the new identity belongs to {MANAGER}" in wrong
 
 
 def test_a_day_is_destroyed_once_it_is_over(node: Daemon, tmp_path: Path):
     early, good = tmp_path / "early.json", tmp_path / "good.json"
     run_ok("keys", "shred", identity(node, MANAGER), "2100-01-05", *signing(node, MANAGER, early))
-    assert "only a past day can be destroyed" in refused("submit", early, node.folder)
+    assert "only a past day can be destroyed" in refused("firm", "submit", early, node.folder)
     run_ok("keys", "shred", identity(node, MANAGER), LONG_AGO, *signing(node, MANAGER, good))
     assert f"{MANAGER} orders the destruction of its data of {LONG_AGO}" in run_ok(
-        "submit", good, node.folder
+        "firm", "submit", good, node.folder
     )
 
 
@@ -235,11 +239,13 @@ def test_a_member_changes_its_key_while_it_runs(tmp_path: Path):
     with daemon:
         [old, new] = as_data("keys", "list", daemon.folder)["signing"]
         assert (old["in_use"], new["in_use"]) == (True, False)
-        assert f"sp1 signs with the key {new['key']}" in run_ok("replace-key", card, daemon.folder)
+        assert f"sp1 signs with the key {new['key']}" in run_ok("network", "replace-key", card, daemon.folder)
         daemon.drop("broker-files", daemon.folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", daemon.folder))
-        assert as_data("members", daemon.folder)["members"][0]["key"] == new["key"]
-        assert "this signing key has been used before" in refused("replace-key", card, daemon.folder)
+        until(lambda: as_data("trade", "list", daemon.folder))
+        assert as_data("network", "members", daemon.folder)["members"][0]["key"] == new["key"]
+        assert "this signing key has been used before" in refused(
+            "network", "replace-key", card, daemon.folder
+        )
         assert as_data("status", daemon.folder)["passed_over"] == 0
     with daemon:  # the next change finds this one over
         run_ok("keys", "renew", daemon.folder)
@@ -252,20 +258,24 @@ def test_a_vote_for_a_node_that_does_not_run_waits_for_it(tmp_path: Path):
     daemon = trial(tmp_path / "node")
     card = tmp_path / "sp2" / "member.toml"
     run_ok("init", tmp_path / "sp2", "--member", "--sp", "sp2")
-    assert "start the node once" in refused("admit", card, daemon.folder)
+    assert "start the node once" in refused("network", "admit", card, daemon.folder)
     with daemon:
         pass
     before = as_data("status", daemon.folder)["outbox"]
-    waits = yakujo("admit", card, daemon.folder)
+    waits = yakujo("network", "admit", card, daemon.folder)
     assert (waits.returncode, "waits in the outbox" in waits.stdout) == (1, True)
-    assert run_ok("admit", card, daemon.folder, "--no-wait") == waits.stdout
+    assert run_ok("network", "admit", card, daemon.folder, "--no-wait") == waits.stdout
     assert as_data("status", daemon.folder)["outbox"] == before + 1  # submitted twice, queued once
     with daemon:
-        until(lambda: [m["sp"] for m in as_data("members", daemon.folder)["members"]] == ["sp1", "sp2"])
-        assert "1 more vote is needed" in run_ok("remove", "sp2", daemon.folder)
-        [vote] = as_data("members", daemon.folder)["pending"]
+        until(
+            lambda: (
+                [m["sp"] for m in as_data("network", "members", daemon.folder)["members"]] == ["sp1", "sp2"]
+            )
+        )
+        assert "1 more vote is needed" in run_ok("network", "remove", "sp2", daemon.folder)
+        [vote] = as_data("network", "members", daemon.folder)["pending"]
         assert (vote["act"], vote["voted"], vote["needed"]) == ("remove sp2", ["sp1"], 2)
-        assert "vote: remove sp2: voted for by sp1, 2 needed" in run_ok("members", daemon.folder)
+        assert "vote: remove sp2: voted for by sp1, 2 needed" in run_ok("network", "members", daemon.folder)
 
 
 def test_keys_are_protected_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

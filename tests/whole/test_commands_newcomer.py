@@ -37,17 +37,17 @@ class Newcomer:
 
     def states(self, *command: str | Path) -> str:
         """Make a statement and put it on the ledger."""
-        known = as_data("members", self.node)["institutions"]
+        known = as_data("network", "members", self.node)["institutions"]
         number = str(next(one["next_number"] for one in known if one["lei"] == self.lei))
         output = self.folder / f"{self.lei}-{number}.json"
         run_ok(*command, "--network", self.node / "network.toml", "--number", number, "--output", output)
-        return run_ok("submit", output, self.node)
+        return run_ok("firm", "submit", output, self.node)
 
 
 def admitted(folder: Path, node: Path) -> Newcomer:
     """A new institution that the only member has voted for."""
     identity = folder / "newcomer"
-    run_ok("identity", identity, "--institution", NEWCOMER)
+    run_ok("firm", "identity", identity, "--institution", NEWCOMER)
     key = (identity / "identity.toml").read_text().split('identity_key = "')[1].split('"')[0]
     file = folder / "newcomer.toml"
     head = f'[institution]\nlei = "{NEWCOMER}"\nname = "New"\nrole = "investor"\n'
@@ -95,7 +95,7 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
         newcomer = admitted(tmp_path, node)
         run_ok("keys", "add", node, "--institution", NEWCOMER)
         own = newcomer.identity
-        assert "lets sp1 act for it" in newcomer.states("delegate", own, node / "member.toml")
+        assert "lets sp1 act for it" in newcomer.states("firm", "delegate", own, node / "member.toml")
         sides = ("--broker", BROKER, "--investor", NEWCOMER)
         assert "1 more vote" in newcomer.states("propose", "relationship", own, *sides)
         broker = Newcomer(tmp_path, node, BROKER, node / "institutions" / BROKER)
@@ -110,10 +110,10 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
             "broker-files", report_to("NEWFJPJT", node / "samples" / "report.fix", tmp_path / "r.fix")
         )
         daemon.drop("newcomer", node / "samples" / "allocations.csv")
-        until(lambda: [one["status"] for one in as_data("trades", node)] == ["MAGR"])
-        trades: list[dict[str, Any]] = as_data("trades", node)
+        until(lambda: [one["status"] for one in as_data("trade", "list", node)] == ["MAGR"])
+        trades: list[dict[str, Any]] = as_data("trade", "list", node)
         assert trades[0]["investor"] == "New Funds"
-        assert trades[0]["trade"] in run_ok("trace", "A20261120-1", node)
+        assert trades[0]["trade"] in run_ok("trade", "history", "A20261120-1", node)
         until(lambda: is_final(node))
 
 
@@ -122,7 +122,7 @@ def test_deadlines_and_a_drafted_calendar_are_voted_on(tmp_path: Path):
     node = tmp_path / "node"
     assert yakujo("init", node, "--port", str(free_ports(3))).returncode == 0
     draft = tmp_path / "jpx.toml"
-    run_ok("calendar", "make", "JPX", "--from", "2026", "--to", "2027", "--output", draft)
+    run_ok("data", "calendar", "make", "JPX", "--from", "2026", "--to", "2027", "--output", draft)
     with Daemon(node):
         assert "calendar JPX" in run_ok("propose", "master-data", draft, node)
         late = yakujo("propose", "deadline", "15:00,16:00", node, "--from", "2026-01-05")
@@ -131,6 +131,6 @@ def test_deadlines_and_a_drafted_calendar_are_voted_on(tmp_path: Path):
         assert "times in ascending order" in wrong.stderr
         assert "in force" in run_ok("propose", "deadline", "15:00,16:00", node, "--from", "2100-01-04")
         told = "clients are reminded of open trades at 15:00, 16:00, for trades from 2100-01-04 on"
-        assert as_data("decisions", node)["deadlines"] == [told]
-        assert f"deadlines of the network: {told}" in run_ok("decisions", node)
-        assert "last member" in yakujo("propose", "remove", "sp1", node).stderr
+        assert as_data("network", "decisions", node)["deadlines"] == [told]
+        assert f"deadlines of the network: {told}" in run_ok("network", "decisions", node)
+        assert "last member" in yakujo("network", "remove", "sp1", node).stderr

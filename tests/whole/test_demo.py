@@ -54,7 +54,7 @@ def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):
     assert report["instructions"] == len([*folder.glob("*/*-custodian/out/*")]) > 0
     assert wrong_instructions(folder) == {}
     assert all(words in str(report["instruments"]) for words in ("global custodian", "CUSIP"))
-    days = as_data("stats", folder / "sp1")["days"]
+    days = as_data("trade", "stats", folder / "sp1")["days"]
     assert len(days) == 5
     assert days[-1]["trade_date"] == report["trade_date"]
     assert (

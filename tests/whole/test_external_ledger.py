@@ -46,5 +46,5 @@ def _confirm(trial: Path) -> None:
     with Daemon(trial) as daemon:
         daemon.drop("broker-files", trial / "samples" / "report.fix")
         daemon.drop("manager-cp932", trial / "samples" / "allocations.csv")
-        until(lambda: [row["status"] for row in as_data("trades", trial)] == ["MAGR"])
+        until(lambda: [row["status"] for row in as_data("trade", "list", trial)] == ["MAGR"])
     assert not (trial / "data" / "nats").exists(), "the node started no server of its own"

@@ -41,7 +41,7 @@ def test_the_page_leads_to_the_first_mt541(tmp_path: Path):
         asyncio.run(report_trade(tmp_path, port, read_client_file(tmp_path / "broker" / "fix.log")))
         until(lambda: any(",matched," in text for text in read_outbox(node, "manager")))
         add_second_manager(tmp_path)
-    restored = yakujo("restore", node)  # the new store does not know the clients' firms yet
+    restored = yakujo("node", "replace-store", node)  # the new store does not know the clients' firms yet
     assert restored.returncode == 0, restored.stderr
     first, second = sorted(read_outbox(node, CUSTODIAN), key=lambda text: "SAFE//7654321" in text)
     [shown] = re.findall(r"^```text\n(.*?)^```$", read_section(PAGE), re.DOTALL | re.MULTILINE)
@@ -66,10 +66,15 @@ def add_second_manager(folder: Path) -> None:
         yakujo("client", "sign", "new-identity", node / "onboarding/new.request.json")
         shown = " ".join(yakujo("client", "activate", node, "new.signed.json").stdout.split())
         assert "Active, but" in shown
-        assert "waits for your signature" in yakujo("today", node, "--institution", broker, "--json").stdout
+        assert (
+            "waits for your signature"
+            in yakujo("trade", "breaks", node, "--institution", broker, "--json").stdout
+        )
         for command in re.findall(r"`yakujo ((?:network approve|firm submit) [^`]+)`", shown):
             assert yakujo(*command.replace("IDENTITY", "broker-identity").split()).returncode == 0
-        assert "your signature" not in yakujo("today", node, "--institution", broker, "--json").stdout
+        assert (
+            "your signature" not in yakujo("trade", "breaks", node, "--institution", broker, "--json").stdout
+        )
 
 
 async def report_trade(folder: Path, port: int, report: bytes) -> None:

@@ -31,7 +31,7 @@ def test_one_provider_grows_to_three_under_traffic(tmp_path: Path, stack: ExitSt
         network.hosts[sp], network.daemons[sp].program = host.address, (*host.prefix, YAKUJO)
     network.start("sp1")
     network.daemons["sp1"].wait_until_it_runs()
-    founded = as_data("members", network.folder("sp1"))["network"]
+    founded = as_data("network", "members", network.folder("sp1"))["network"]
     for sp in MEMBERS[1:]:
         network.invite(sp)
         network.join(sp)
@@ -42,7 +42,7 @@ def test_one_provider_grows_to_three_under_traffic(tmp_path: Path, stack: ExitSt
     assert [sp for sp in MEMBERS if network.has_store(sp)] == ["sp1"]
     network.admit("sp3", "sp2")
     network.trade_until(network.is_redundant)
-    assert {as_data("members", network.folder(sp))["network"] for sp in MEMBERS} == {founded}
+    assert {as_data("network", "members", network.folder(sp))["network"] for sp in MEMBERS} == {founded}
     until(lambda: "survives 1 host failure" in yakujo("status", network.folder("sp3")).stdout)
     for sp in MEMBERS:
         go_on_without(network, sp)
@@ -55,7 +55,7 @@ def go_on_without(network: GrowingNetwork, stopped: str) -> None:
     """One of the others publishes a vote, which decides nothing, and the other reads it."""
     writer, reader = (sp for sp in MEMBERS if sp != stopped)
     network.daemons[stopped].end()
-    network.told("remove", stopped, network.folder(writer), "--wait", "120")
+    network.told("network", "remove", stopped, network.folder(writer), "--wait", "120")
     until(lambda: f"remove {stopped}" in network.pending(reader) and network.survives(reader) == 0)
     if stopped != "sp1":
         network.trade()
@@ -70,19 +70,28 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     network.start("sp1")
     network.daemons["sp1"].wait_until_it_runs()
     network.trade()
-    done("invite", "sp2", founder, "--host", "127.0.0.1", "--output", tmp_path / "sp2.invitation.toml")
+    done(
+        "network",
+        "invite",
+        "sp2",
+        founder,
+        "--host",
+        "127.0.0.1",
+        "--output",
+        tmp_path / "sp2.invitation.toml",
+    )
     server = founder / "data" / "nats"
     until(lambda: (server / "forming").exists() or (server / "store" / "jetstream" / "$SYS").exists())
     crash_each(network, "sp1")
     network.invite("sp2")
     network.join("sp2")
 
-    voting = network.begin("sp1", "admit", network.card("sp2"), founder)
+    voting = network.begin("sp1", "network", "admit", network.card("sp2"), founder)
     until((founder / "data" / "candidate.json").exists)
     voting.kill()
-    early = yakujo("admit", network.card("sp2"), founder, "--no-wait")
+    early = yakujo("network", "admit", network.card("sp2"), founder, "--no-wait")
     assert (early.returncode, "has not caught up" in early.stderr) == (2, True)
-    assert len(as_data("members", founder)["members"]) == 1
+    assert len(as_data("network", "members", founder)["members"]) == 1
     network.start("sp2")
     network.daemons["sp2"].wait_until_it_runs()
     crash_each(network, "sp2")
@@ -96,14 +105,14 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     network.start("sp3")
     network.admit("sp3", "sp1")
     crash_each(network, "sp3")
-    assert "already voted" in done("admit", network.card("sp3"), founder)
+    assert "already voted" in done("network", "admit", network.card("sp3"), founder)
     network.daemons["sp2"].wait_until_it_runs()
     until(lambda: network.pending("sp2"))
-    network.told("admit", network.card("sp3"), network.folder("sp2"), "--wait", "120")
+    network.told("network", "admit", network.card("sp3"), network.folder("sp2"), "--wait", "120")
     until(lambda: network.has_store("sp3"))
     crash_each(network, "sp3", "sp1")
     until(network.is_redundant, 180)
-    assert "already a member" in done("admit", network.card("sp3"), founder)
+    assert "already a member" in done("network", "admit", network.card("sp3"), founder)
     restore_from_backup(network, "sp2")
     network.trade()
     level(network, *MEMBERS)
@@ -111,7 +120,7 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
 
 def back_up_and_stop(network: GrowingNetwork, sp: str) -> None:
     folder, vault, reader = (network.root / f"{sp}{suffix}" for suffix in ("", "-vault", "-reader"))
-    until(lambda: len(as_data("members", folder)["members"]) == 2)
+    until(lambda: len(as_data("network", "members", folder)["members"]) == 2)
     done("keys", "reader", reader, "--name", "vault")
     done("backup", "take", vault, folder, "--reader", reader / "reader.toml")
     network.daemons[sp].end()
@@ -125,7 +134,7 @@ def restore_from_backup(network: GrowingNetwork, sp: str) -> None:
     assert any(", 3 members, " in one["text"] for one in as_data("check", folder))
     folder.rename(network.root / f"{sp}-lost")
     done("backup", "restore", vault, folder, "--key", reader)
-    done("restore", folder)
+    done("node", "replace-store", folder)
     network.start(sp)
     network.daemons[sp].wait_until_it_runs()
     until(lambda: network.has_store(sp) and network.is_redundant(), 180)

@@ -50,14 +50,14 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
     run_ok("init", node, "--port", str(free_ports(3)))
 
     def statuses() -> list[str]:
-        return [one["status"] for one in as_data("trades", node)]
+        return [one["status"] for one in as_data("trade", "list", node)]
 
     with Daemon(node) as daemon:
         daemon.drop("broker-files", node / "samples" / "report.fix")
         daemon.drop("manager-cp932", node / "samples" / "one_yen_off.csv")
         until(lambda: statuses() == ["MISM"])
         # The page names causes only once the result is final, which is when clients are answered.
-        until(lambda: "to broker-files: funds mismatched" in run_ok("trace", "B20261120-1", node))
+        until(lambda: "to broker-files: funds mismatched" in run_ok("trade", "history", "B20261120-1", node))
         page: Any = SimpleNamespace(
             settings=load_settings(node / "node.toml"), network=load_network(node / "network.toml")
         )
@@ -80,11 +80,11 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
         (tmp_path / "rules-2.json").write_bytes(request.body)
         printed = run_ok(*command.replace("IDENTITY", str(node / "institutions" / MANAGER)).split()[1:])
         assert "compare.fund.net" in printed.partition("Changes from the current rules")[2]
-        assert "1 more vote" in run_ok("submit", "rules-2.signed.json", node)
-        proposal = as_data("decisions", node)["decisions"][-1]["id"]
+        assert "1 more vote" in run_ok("firm", "submit", "rules-2.signed.json", node)
+        proposal = as_data("network", "decisions", node)["decisions"][-1]["id"]
         other = ("--identity", node / "institutions" / BROKER, "--output", tmp_path / "agreed.json")
-        run_ok("approve", proposal, node, *other)
-        assert "in force" in run_ok("submit", tmp_path / "agreed.json", node)
+        run_ok("network", "approve", proposal, node, *other)
+        assert "in force" in run_ok("firm", "submit", tmp_path / "agreed.json", node)
         since = tomllib.loads(reply.body.decode())["from_trade_date"]
         report, rows = on(since + timedelta(days=6), node, tmp_path)
         daemon.drop("broker-files", report)

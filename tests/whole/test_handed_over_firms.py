@@ -89,7 +89,11 @@ def test_each_confirmed_custodian_gets_its_own_funds(tmp_path: Path, monkeypatch
             shutil.copy(f"{client}/a.csv", "next.tmp")
             Path("next.tmp").rename(f"sp1/exchange/{client}/in/a.csv")
         until(lambda: len(read_instructions()) >= 2)
-        until(lambda: "name TRSTJPJT" in yakujo("today", "sp1", "--institution", MANAGER, "--json").stdout)
+        until(
+            lambda: (
+                "name TRSTJPJT" in yakujo("trade", "breaks", "sp1", "--institution", MANAGER, "--json").stdout
+            )
+        )
         assert "account numbers as aliases" in " ".join(add("broker")[1].split())
         late = {"custodian.stops:TRSTJPJT": "yes", "custodian.format:TRSTJPJT": "iso20022"}
         fill_in(late, Path("sp1/onboarding/manager.questions.csv"))

@@ -78,8 +78,8 @@ def test_an_old_image_of_a_lone_node_continues_in_quarantine(tmp_path: Path, sta
     network.trade()
     network.lose_host()
     shutil.move(tmp_path / "image", network.node)
-    assert "--statement generation-statement.toml" in done("recover", network.node)
-    printed = yakujo("recover", network.node, "--statement", tmp_path / "statement.toml").stdout
+    assert "--statement generation-statement.toml" in done("node", "recover", network.node)
+    printed = yakujo("node", "recover", network.node, "--statement", tmp_path / "statement.toml").stdout
     assert "quarantine" in printed
     assert "All clients must resend" in " ".join(printed.split())
     network.resume("sp1")
@@ -97,9 +97,11 @@ def lose_the_only_replica_of_two(network: Founder) -> None:
     network.daemons["sp2"].end()
     statement = ("--statement", network.root / "statement.toml")
     assert "Pass" in network.recover(*statement).stdout
-    assert "Pass" in yakujo("recover", network.folder("sp2"), *statement).stdout  # its ledger is longer
+    assert (
+        "Pass" in yakujo("node", "recover", network.folder("sp2"), *statement).stdout
+    )  # its ledger is longer
     assert "yakujo run" in network.recover(*statement).stdout
-    assert "yakujo run" in done("recover", network.folder("sp2"), *statement)
+    assert "yakujo run" in done("node", "recover", network.folder("sp2"), *statement)
     network.resume("sp1", "sp2")
     confirm(network, "".join(f"{one[0]}\n" for one in network.list_instructions()[-2:]))
     network.check_each_is_instructed_once()
@@ -146,7 +148,7 @@ def end_quarantine_after_resend(network: Founder) -> None:
 
     def list_held() -> dict[str, str]:
         listed = re.findall(
-            r"^(Y\w{15}) .* (\d+-F\d) *$", yakujo("quarantine", network.node).stdout, re.MULTILINE
+            r"^(Y\w{15}) .* (\d+-F\d) *$", yakujo("node", "quarantine", network.node).stdout, re.MULTILINE
         )
         return {account: reference for reference, account in listed}
 
@@ -170,7 +172,7 @@ def end_quarantine_after_resend(network: Founder) -> None:
         True,
         True,
     )
-    assert yakujo("quarantine", network.node).stderr == ""
+    assert yakujo("node", "quarantine", network.node).stderr == ""
     network.check_each_is_instructed_once()
     assert "alarm_quarantine" not in network.findings()
 
@@ -178,6 +180,6 @@ def end_quarantine_after_resend(network: Founder) -> None:
 def confirm(network: Founder, references: str) -> CommandResult:
     """Confirm every step that `yakujo node quarantine` prints."""
     (file := network.root / "references.txt").write_text(references)
-    steps = re.findall(r"--person NAME (.*)", yakujo("quarantine", network.node).stdout)
+    steps = re.findall(r"--person NAME (.*)", yakujo("node", "quarantine", network.node).stdout)
     options = [str(file) if word == "FILE" else word for step in steps for word in step.split()]
-    return yakujo("quarantine", network.node, "--person", "Ken Sato", *options)
+    return yakujo("node", "quarantine", network.node, "--person", "Ken Sato", *options)

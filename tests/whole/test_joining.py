@@ -58,7 +58,7 @@ def come_back_from_a_backup(consortium: Consortium, sp: str) -> None:
     consortium.report(1)
     until(lambda: consortium.statuses("sp1") == ["NMAT"])
     done("backup", "restore", vault, folder, "--key", reader)
-    done("restore", folder)
+    done("node", "replace-store", folder)
     consortium.daemons[sp].start()
     consortium.daemons[sp].wait_until_it_runs()
     level(consortium, *SERVED)
@@ -82,27 +82,27 @@ def follow(consortium: Consortium) -> None:
     routes = ", ".join(f'"{route}"' for route in ledger.routes)
     (folder / "node.toml").write_text(text.replace("routes = []", f"routes = [{routes}]"))
     assert [c["text"] for c in as_data("check", folder) if c["verdict"] == "error"] == []
-    first = consortium.told("admit", folder / "member.toml", founder)
+    first = consortium.told("network", "admit", folder / "member.toml", founder)
     assert (first["in_effect"], first["voted"], first["needed"]) == (False, ["sp1"], 2)
     consortium.daemons["sp4"].start()
     consortium.daemons["sp4"].wait_until_it_runs()
     until(lambda: "this provider is not a member" in consortium.daemons["sp4"].logged())
     level(consortium, *ALL)
-    refused = yakujo("remove", "sp3", folder)
+    refused = yakujo("network", "remove", "sp3", folder)
     assert (refused.returncode, "sp4 is not a member" in refused.stderr) == (2, True)
 
 
 def admit(consortium: Consortium) -> None:
     card = consortium.folder("sp4") / "member.toml"
-    again = yakujo("admit", card, consortium.folder("sp1"))
+    again = yakujo("network", "admit", card, consortium.folder("sp1"))
     assert (again.returncode, "sp1 has already approved this proposal" in again.stderr) == (2, True)
-    assert consortium.told("admit", card, consortium.folder("sp2"))["in_effect"]
+    assert consortium.told("network", "admit", card, consortium.folder("sp2"))["in_effect"]
     until(lambda: "sp4" in members(consortium, "sp4"))
 
 
 def members(consortium: Consortium, sp: str) -> dict[str, list[str]]:
     """Whom each member acts for, as a node sees it."""
-    found = as_data("members", consortium.folder(sp))["members"]
+    found = as_data("network", "members", consortium.folder(sp))["members"]
     return {one["sp"]: one["acts_for"] for one in found}
 
 
@@ -111,8 +111,8 @@ def delegate(consortium: Consortium) -> None:
     statement = consortium.root / "delegation.json"
     card = consortium.folder("sp4") / "member.toml"
     where = ("--network", consortium.folder("sp1") / "network.toml", "--number", "1", "--output", statement)
-    done("delegate", consortium.identity(MANAGER), card, *where)
-    assert consortium.told("submit", statement, consortium.folder("sp3"))["in_effect"]
+    done("firm", "delegate", consortium.identity(MANAGER), card, *where)
+    assert consortium.told("firm", "submit", statement, consortium.folder("sp3"))["in_effect"]
     until(lambda: members(consortium, "sp4")["sp4"] == [MANAGER])
 
 
@@ -150,8 +150,8 @@ def revoke(consortium: Consortium) -> None:
     """sp4 goes on as a member, and knows nothing of what the institution says from here on."""
     statement = consortium.root / "revocation.json"
     where = ("--network", consortium.folder("sp1") / "network.toml", "--number", "2", "--output", statement)
-    done("revoke", consortium.identity(MANAGER), "sp4", *where)
-    assert consortium.told("submit", statement, consortium.folder("sp1"))["in_effect"]
+    done("firm", "revoke", consortium.identity(MANAGER), "sp4", *where)
+    assert consortium.told("firm", "submit", statement, consortium.folder("sp1"))["in_effect"]
     until(lambda: members(consortium, "sp4")["sp4"] == [])
     consortium.report(3)
     consortium.allocate("sp2", 3)
@@ -167,7 +167,7 @@ def revoke(consortium: Consortium) -> None:
 def remove(consortium: Consortium, sp: str) -> None:
     """Remove a member. Its server still accepts its blocks, and every node skips them alike."""
     for voter in ("sp1", "sp2", "sp4"):
-        told = consortium.told("remove", sp, consortium.folder(voter))
+        told = consortium.told("network", "remove", sp, consortium.folder(voter))
     assert told["in_effect"]
     until(lambda: all(sp not in members(consortium, other) for other in ALL))
     level(consortium, *ALL)
@@ -179,8 +179,8 @@ def remove(consortium: Consortium, sp: str) -> None:
 
 def go_on_without(consortium: Consortium, sp: str) -> None:
     """Move the removed member's replica to the fourth, and check that the members go on."""
-    assert "is a member" in yakujo("relocate", "sp2", consortium.folder("sp1")).stderr
-    assert "sp1, sp2, sp4." in done("relocate", sp, consortium.folder("sp1"))
+    assert "is a member" in yakujo("ledger", "relocate", "sp2", consortium.folder("sp1")).stderr
+    assert "sp1, sp2, sp4." in done("ledger", "relocate", sp, consortium.folder("sp1"))
     consortium.daemons[sp].end()
     consortium.report(5)
     consortium.allocate("sp2", 5)

@@ -27,18 +27,20 @@ def test_a_kill_at_any_moment_leaves_the_old_store_and_the_next_start_goes_on(tm
     with_free_ports([folder])
     store = folder / "data" / STORE_FILE
     close_store(open_store(store), store)
-    told = as_data("trades", folder)
+    told = as_data("trade", "list", folder)
     for moment in MOMENTS:
         killed_at(moment, folder)
         assert (wal_path(store).stat().st_size > 0) == (moment != MOMENTS[0])  # a part of the change
-        assert as_data("trades", folder) == told
+        assert as_data("trade", "list", folder) == told
         with closing(open_store(copy_of(store, tmp_path / "aside"))) as connection:  # it looks it over
             assert connection.execute("PRAGMA user_version").fetchone() == (migrations.SCHEMA_VERSION,)
     killed_at("PRAGMA wal_checkpoint", folder)  # all is done, and stands in the log alone
-    refused = yakujo("trades", folder)
+    refused = yakujo("trade", "list", folder)
     assert (refused.returncode, "install the newer release again" in refused.stderr) == (2, True)
     with Daemon(folder, program=NEXT):
-        done = subprocess.run([*NEXT, "trades", folder, "--json"], capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            [*NEXT, "trade", "list", folder, "--json"], capture_output=True, text=True, check=True
+        )
         assert list(missing(told, json.loads(done.stdout))) == []
     with closing(sqlite3.connect(store)) as connection:
         assert connection.execute("SELECT COUNT(*) FROM raw WHERE length <> LENGTH(bytes)").fetchone() == (0,)

@@ -26,16 +26,16 @@ def stack() -> Iterator[ExitStack]:
 
 def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: ExitStack):
     network, random = FixFounder(tmp_path, stack, has_mirror=True), Random(1)
-    rehearsal = yakujo("recover", tmp_path / "second", *network.recovery()[2:])
+    rehearsal = yakujo("node", "recover", tmp_path / "second", *network.recovery()[2:])
     assert (rehearsal.returncode, "the old node is still running" in rehearsal.stderr) == (2, True)
     shutil.copytree(tmp_path / "backups", tmp_path / "first backups")
     for number in range(LOSSES):
-        done("page", "add", f"leaver{number}", network.node, "--full-name", "A B", "--institution", MANAGER)
+        done("user", "add", f"leaver{number}", network.node, "--full-name", "A B", "--institution", MANAGER)
         done("reload", network.node)
         traffic = threading.Thread(target=network.send, args=(40, 0.1))
         traffic.start()
         time.sleep(2.5)
-        done("page", "remove", f"leaver{number}", network.node)
+        done("user", "remove", f"leaver{number}", network.node)
         time.sleep(random.uniform(0, 1))
         network.lose_host()
         traffic.join()
@@ -46,7 +46,7 @@ def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: Exit
                 network, ("network.toml", "data/from-backup.json", "generation.toml")[number % 3]
             )
         take_over(network)
-        removed = {one["name"] for one in as_data("page", "people", network.node) if one["is_removed"]}
+        removed = {one["name"] for one in as_data("user", "list", network.node) if one["is_removed"]}
         assert removed == {f"leaver{one}" for one in range(number + 1)}
     print_counts(network)
 

@@ -125,11 +125,11 @@ def test_a_phone_shows_both_sides_figures_where_they_are_corrected(today: Page):
 @pytest.mark.usefixtures("addresses")
 @pytest.mark.parametrize("language", [(), ("--japanese",)])
 def test_why_fits_in_ten_lines(folder: Path, language: tuple[str, ...]):
-    days = as_data("today", folder / "sp2")
+    days = as_data("trade", "breaks", folder / "sp2")
     references = [row["reference"] for day in days for cause in day["causes"] for row in cause["rows"]]
     assert references
     for reference in references:
-        told = yakujo("why", reference, folder / "sp2", *language).stdout
+        told = yakujo("trade", "explain", reference, folder / "sp2", *language).stdout
         assert len(told.splitlines()) <= 10, told
 
 

@@ -32,7 +32,7 @@ setattr(owner, name, faulty)
 
 
 def statuses(folder: Path) -> list[str]:
-    return sorted(row["status"] for row in as_data("trades", folder, "--limit", "100"))
+    return sorted(row["status"] for row in as_data("trade", "list", folder, "--limit", "100"))
 
 
 def exchange(node: Daemon, folder: Path) -> None:
@@ -72,12 +72,14 @@ def test_a_node_goes_on_and_resumes(
         until(lambda: statuses(folder).count("MAGR") == TRADES - 1)
         until(lambda: any("IndexError" in one["text"] for one in as_data("status", folder)["alarms"]))
         assert statuses(folder).count("MISM") == mismatched
-        assert {one["kind"] for one in as_data("retry", folder, "--list")} == ({kind} if kind else set())
-        assert yakujo("retry", folder).returncode == (1 if kind else 0)
+        assert {one["kind"] for one in as_data("node", "retry", folder, "--list")} == (
+            {kind} if kind else set()
+        )
+        assert yakujo("node", "retry", folder).returncode == (1 if kind else 0)
         assert "in faulty" in node.logged()
     assert node.process.returncode == 0
     with Daemon(folder):
-        until(lambda: not as_data("retry", folder, "--list"))
+        until(lambda: not as_data("node", "retry", folder, "--list"))
         until(lambda: statuses(folder) == ["MAGR"] * (TRADES - 1) + ["MISM"])
         answers = folder / "exchange" / "manager-cp932" / "out"
         until(lambda: any("56900" in one.read_text("cp932") for one in answers.glob("*.csv")))

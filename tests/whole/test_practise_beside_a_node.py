@@ -48,7 +48,7 @@ def test_each_trade_is_answered_otherwise_and_a_restart_goes_on(tmp_path: Path):
         assert not practice.connect()
         daemon.drop("broker-files", node / "samples" / "report.fix")
         until(lambda: hears("B20261120-1: the counterparty sends one yen less", "mismatched", "rejected"))
-        statuses = {one["status"] for one in as_data("trades", node)}
+        statuses = {one["status"] for one in as_data("trade", "list", node)}
         assert statuses == {"MAGR", "MISM"}
         practice = started(node, said, PracticeOutcome.CANCELLED)
         daemon.drop("manager-cp932", of_manager(node, "A-2"))

@@ -65,7 +65,7 @@ def test_an_archive_that_is_lost_too_comes_back(tmp_path: Path):
         folders = [consortium.folder(sp) for sp in ALL]
         trade(consortium, 1)
         level(consortium, *ALL)
-        refused = yakujo("rebuild", folders[0])
+        refused = yakujo("ledger", "rebuild", folders[0])
         assert (refused.returncode, "a node is already running" in refused.stderr) == (2, True)
         for sp in ALL:
             consortium.daemons[sp].end()
@@ -74,16 +74,16 @@ def test_an_archive_that_is_lost_too_comes_back(tmp_path: Path):
             path.unlink()
         agree(folders, file)
         for folder in folders:
-            assert f"yakujo run {folder}" in done("rebuild", folder, "--apply", file)
+            assert f"yakujo run {folder}" in done("ledger", "rebuild", folder, "--apply", file)
         for sp in ("sp1", "sp3"):
             consortium.daemons[sp].start()
-        done("restore", folders[1])  # its server is the third that the stream needs
+        done("node", "replace-store", folders[1])  # its server is the third that the stream needs
         consortium.daemons["sp2"].start()
         for sp in ALL:
             consortium.daemons[sp].wait_until_it_runs()
         trade(consortium, 2)
         level(consortium, *ALL)
-        stranger = yakujo("relocate", "sp4", folders[0])
+        stranger = yakujo("ledger", "relocate", "sp4", folders[0])
         assert "sp4 keeps no copy of the ledger: sp1, sp2, sp3 do" in stranger.stderr, (
             "it knows the new stream"
         )
@@ -107,12 +107,12 @@ def test_a_network_of_one_fills_its_server_again(tmp_path: Path):
     assert daemon.process.wait(GIVEN_UP_SECONDS) != 0
     assert "yakujo node recover" in daemon.logged()
     daemon.end()
-    done("rebuild", folder, "--propose", file)
-    done("rebuild", folder, "--apply", file)
+    done("ledger", "rebuild", folder, "--propose", file)
+    done("ledger", "rebuild", folder, "--apply", file)
     before = archived(folder)
     with daemon:
         daemon.drop("manager-cp932", folder / "samples" / "allocations.csv")
-        until(lambda: [row["status"] for row in as_data("trades", folder)] == ["MAGR"])
+        until(lambda: [row["status"] for row in as_data("trade", "list", folder)] == ["MAGR"])
     assert archived(folder)[: len(before)] == before
     assert count_submissions(folder) == 2
 
@@ -120,9 +120,9 @@ def test_a_network_of_one_fills_its_server_again(tmp_path: Path):
 def agree(folders: list[Path], file: Path) -> None:
     """sp3 proposes and sp1 signs; with too few signatures, or altered, the statement is worth nothing."""
     altered = file.with_name("altered.toml")
-    longest = as_data("rebuild", folders[2])
+    longest = as_data("ledger", "rebuild", folders[2])
     assert (longest["generation"], longest["sequence"]) == (1, len(archived(folders[2])))
-    proposed = as_data("rebuild", folders[2], "--propose", file)
+    proposed = as_data("ledger", "rebuild", folders[2], "--propose", file)
     assert (proposed["generation"], proposed["signed_by"], proposed["needed"]) == (2, ["sp3"], 2)
     altered.write_text(file.read_text().replace("generation = 2", "generation = 3"))
     for step, path, text in (
@@ -130,9 +130,11 @@ def agree(folders: list[Path], file: Path) -> None:
         ("--sign", altered, "the signature of sp3 does not match the statement, which was altered"),
         ("--apply", altered, "the signature of sp3 does not match the statement, which was altered"),
     ):
-        refused = yakujo("rebuild", folders[0], step, path)
+        refused = yakujo("ledger", "rebuild", folders[0], step, path)
         assert (refused.returncode, text in refused.stderr) == (2, True), refused.stderr
-    assert "Enough members have signed. Next, at every node:" in done("rebuild", folders[0], "--sign", file)
+    assert "Enough members have signed. Next, at every node:" in done(
+        "ledger", "rebuild", folders[0], "--sign", file
+    )
 
 
 def lose(*folders: Path) -> None:

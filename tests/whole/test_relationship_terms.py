@@ -94,7 +94,7 @@ class Firm:
 
     def has_proposal(self) -> bool:
         """Return whether Today shows rules that a counterparty has signed."""
-        return "has signed" in run("today", self.node, "--institution", self.lei, "--json")
+        return "has signed" in run("trade", "breaks", self.node, "--institution", self.lei, "--json")
 
 
 def activate(*firms: Firm) -> str:
@@ -108,7 +108,7 @@ def has_terms(broker: Firm, investor: Firm) -> bool:
 
 
 def list_statuses(investor: Firm) -> dict[str, str]:
-    own = (one for one in as_data("trades", NODE) if one["investor"] == investor.name)
+    own = (one for one in as_data("trade", "list", NODE) if one["investor"] == investor.name)
     return {one["trade_date"]: one["status"] for one in own}
 
 

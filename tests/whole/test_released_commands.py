@@ -39,7 +39,7 @@ def agreed() -> set[str]:
     """The investors' references of the trades that are agreed."""
     return {
         name
-        for trade in as_data("trades", "node", "--status", "MAGR")
+        for trade in as_data("trade", "list", "node", "--status", "MAGR")
         for name in trade["investor_references"]
     }
 

@@ -41,14 +41,14 @@ async def test_a_released_network_goes_on_where_it_was(releases: list[Path], tmp
         [network] = unpacked(release / "nodes.tar.xz", tmp_path / release.name).iterdir()
         async with Demo(_agreeing(), network, _providers) as demo:
             for sp in PROVIDERS:  # the start has changed the stores for this release
-                trades = await _printed("trades", network / sp, *ALL)
+                trades = await _printed("list", network / sp, *ALL)
                 assert list(missing(_read_recorded(release, sp, "trades"), trades)) == []
                 stats = await _printed("stats", network / sp)
                 assert list(missing(_read_recorded(release, sp, "stats"), stats, MOVES_ON)) == []
             await demo.play()
             await demo.wait_for_progress(1.0)
             for sp in PROVIDERS:
-                trades = await _printed("trades", network / sp, *ALL)
+                trades = await _printed("list", network / sp, *ALL)
                 told = _read_recorded(release, sp, "trades")
                 known = {trade["trade"] for trade in told}
                 assert list(missing(told, [trade for trade in trades if trade["trade"] in known])) == []
@@ -57,8 +57,8 @@ async def test_a_released_network_goes_on_where_it_was(releases: list[Path], tmp
 
 
 async def _printed(command: str, node: Path, *options: str) -> Any:
-    """Return a command's JSON output, in a process of its own: FIX engines log in this one."""
-    run = [YAKUJO, command, str(node), "--json", *options]
+    """Return a `trade` command's JSON output, in a process of its own: FIX engines log in this one."""
+    run = [YAKUJO, "trade", command, str(node), "--json", *options]
     done = await asyncio.to_thread(subprocess.run, run, capture_output=True, text=True, check=False)
     assert done.returncode in (0, 1), done.stderr
     return json.loads(done.stdout)

@@ -81,12 +81,12 @@ async def test_a_node_that_is_killed_while_files_pass_has_each_trade_once(tmp_pa
         finally:
             sending.cancel()
             daemon.end()
-    trades = json.loads(await command("trades", node, "--limit", "100", "--json"))
+    trades = json.loads(await command("trade", "list", node, "--limit", "100", "--json"))
     assert sorted(one for trade in trades for one in trade["investor_references"]) == sorted(
         polled | uploaded
     )
     assert server.names("in") == server.names("error") == names(uploader.files / "error") == []
-    await command("shadow", "init", tmp_path / "shadow", "--of", node)
+    await command("node", "shadow", "init", tmp_path / "shadow", "--of", node)
     shadowed = load_settings(tmp_path / "shadow" / "node.toml").clients
     assert [client.link.kind for client in shadowed] == ["copies"] * 3
 

@@ -41,7 +41,7 @@ def set_up_standby(consortium: Consortium, ports: dict[str, int]) -> Daemon:
     done("keys", "reader", root / "reader", "--name", "vault")
     active.wait_until_it_runs()
     done("backup", "take", root / "vault", active.folder, "--reader", root / "reader" / "reader.toml")
-    command = ("standby", root / "vault", root / "b", "--key", root / "reader", "--host")
+    command = ("node", "standby", root / "vault", root / "b", "--key", root / "reader", "--host")
     assert "give the standby another name" in yakujo(*command, "a").stderr
     done(*command, "b")
     text, ledger = (root / "b" / "node.toml").read_text(), consortium.settings("sp4").ledger
@@ -87,7 +87,11 @@ def carry_settings_over(a: Daemon, b: Daemon) -> None:
     until(lambda: host_of(b)["settings_differ"] == ["client broker-files"])
     assert "clients/broker-files.toml: copied" in yakujo("reload", b.folder, "--from-active").stdout
     until(lambda: host_of(a)["settings_differ"] == [])
-    for command in (("propose", "takeover"), ("resend", "broker-files"), ("page", "invite", "sato")):
+    for command in (
+        ("propose", "takeover"),
+        ("client", "resend", "broker-files"),
+        ("user", "invite", "sato"),
+    ):
         assert refusal(*command, b.folder).endswith("on the active host, a")
 
 
@@ -114,7 +118,7 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
         b.start()
         try:
             until(lambda: host_of(b).get("behind_blocks") == 0)
-            refused = yakujo("takeover", b.folder)
+            refused = yakujo("node", "takeover", b.folder)
             assert (refused.returncode, "propose takeover" in refused.stderr) == (1, True)
             for sp in ("sp2", "sp3"):
                 done("propose", "takeover", consortium.folder(sp))
@@ -134,7 +138,9 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
                     os.kill(pid, signal.SIGSTOP)
                 before = answers(a)
                 assert "backup_taken" not in b.logged()
-                until(lambda: yakujo("takeover", b.folder).returncode == 0 or host_of(b)["epoch"] == 2)
+                until(
+                    lambda: yakujo("node", "takeover", b.folder).returncode == 0 or host_of(b)["epoch"] == 2
+                )
                 consortium.allocate("sp2", 1)
                 b.wait_until_it_runs()
                 consortium.daemons["sp1"] = b
@@ -153,12 +159,12 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
         finally:
             b.end()
     for sp in SERVED:
-        done("audit", consortium.folder(sp))
-    done("scrub", b.folder)
+        done("ledger", "audit", consortium.folder(sp))
+    done("ledger", "scrub", b.folder)
 
 
 def found_at(host: Daemon) -> list[str]:
-    return [row["status"] for row in as_data("trades", host.folder)]
+    return [row["status"] for row in as_data("trade", "list", host.folder)]
 
 
 @pytest.mark.skipif(not EARLIER_RELEASE, reason="set YAKUJO_EARLIER_RELEASE: scripts/earlier_release 0.3.0")
@@ -183,7 +189,7 @@ def test_there_is_no_takeover_while_a_member_runs_an_earlier_release(tmp_path: P
             lambda: "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp1)
         )
         assert "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp2)
-        until(lambda: "yakujo propose takeover" in refusal("takeover", standby))
+        until(lambda: "yakujo propose takeover" in refusal("node", "takeover", standby))
 
         def roots() -> set[str]:
             of_old = subprocess.run([*old.command, "status", "--json", sp3], capture_output=True, check=False)

@@ -43,9 +43,11 @@ def test_two_go_on_without_the_third(tmp_path: Path) -> None:
             stack.callback(consortium.daemons[sp].end)
         until(lambda: consortium.statuses("sp1") == ["MAGR"])
         for sp in OTHERS:
-            consortium.told("remove", "sp3", consortium.folder(sp))
+            consortium.told("network", "remove", "sp3", consortium.folder(sp))
         for sp in OTHERS:
-            consortium.told("admit", consortium.folder("sp4") / "member.toml", consortium.folder(sp))
+            consortium.told(
+                "network", "admit", consortium.folder("sp4") / "member.toml", consortium.folder(sp)
+            )
         level(consortium, *TOGETHER)
         until(lambda: [findings(consortium, sp) for sp in TOGETHER] == [[], [], []])
 
@@ -79,11 +81,13 @@ def findings(consortium: Consortium, sp: str) -> list[str]:
 
 def rebuild(consortium: Consortium, file: Path) -> None:
     """Rebuild the ledger. The member with the longer archive proposes."""
-    folders = sorted(map(consortium.folder, OTHERS), key=lambda one: as_data("rebuild", one)["sequence"])
-    done("rebuild", folders[1], "--propose", file)
-    done("rebuild", folders[0], "--sign", file)
+    folders = sorted(
+        map(consortium.folder, OTHERS), key=lambda one: as_data("ledger", "rebuild", one)["sequence"]
+    )
+    done("ledger", "rebuild", folders[1], "--propose", file)
+    done("ledger", "rebuild", folders[0], "--sign", file)
     for folder in folders:
-        done("rebuild", folder, "--apply", file)
+        done("ledger", "rebuild", folder, "--apply", file)
 
 
 def join_in_clear(consortium: Consortium) -> None:

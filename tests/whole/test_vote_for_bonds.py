@@ -35,7 +35,7 @@ def test_open_trades_go_on_after_the_vote(tmp_path: Path):
     bonds.write_text(BONDS, encoding="utf-8")
     with Daemon(folder) as daemon:
         until(lambda: yakujo("node", "finalize", folder).returncode == 0)
-        until(lambda: "matching/5" in str(as_data("decisions", folder)["installed"]))
+        until(lambda: "matching/5" in str(as_data("network", "decisions", folder)["installed"]))
         assert "need matching/5: vote on it first" in yakujo("propose", "master-data", bonds, folder).stderr
         assert as_data("propose", "contract", "matching/5", folder)["in_effect"]
         assert as_data("propose", "master-data", bonds, folder)["in_effect"]
@@ -48,11 +48,11 @@ def test_open_trades_go_on_after_the_vote(tmp_path: Path):
         daemon.drop("manager-cp932", manager_file(tmp_path, "corrected.csv", *corrected))
         daemon.drop("manager-iso20022", MESSAGES / "after" / "manager-iso20022" / "12-fund-2.xml")
         expected = statuses(before) | dict.fromkeys(opened, "MAGR")
-        until(lambda: statuses(as_data("trades", folder)) == expected)
-        assert {one["trade"] for one in as_data("trades", folder)} == {one["trade"] for one in before}
-        used = [name.partition(":")[0] for name in as_data("stats", folder)["contracts"]]
+        until(lambda: statuses(as_data("trade", "list", folder)) == expected)
+        assert {one["trade"] for one in as_data("trade", "list", folder)} == {one["trade"] for one in before}
+        used = [name.partition(":")[0] for name in as_data("trade", "stats", folder)["contracts"]]
         assert used == ["matching/4", "matching/5"]
-    shown = yakujo("securities", folder, "--search", "jgb").stdout
+    shown = yakujo("data", "securities", folder, "--search", "jgb").stdout
     assert shown == "JP1103001AA0  JGB 2030\n  government bond; 1.35% half-yearly until 2030-10-10; japan\n"
-    audited = yakujo("audit", folder)
+    audited = yakujo("ledger", "audit", folder)
     assert audited.returncode == 0, audited.stdout + audited.stderr

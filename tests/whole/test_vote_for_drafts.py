@@ -59,7 +59,7 @@ class VotingNetwork(Consortium):
 
     def read_trades(self, sp: str) -> dict[str, str]:
         """Return the status of each trade, by its id."""
-        return {one["trade"]: one["status"] for one in as_data("trades", self.folder(sp))}
+        return {one["trade"]: one["status"] for one in as_data("trade", "list", self.folder(sp))}
 
     def await_statuses(self, *statuses: str) -> None:
         """Wait until both firms' nodes have trades in these statuses, and no others."""
@@ -116,14 +116,16 @@ def test_nothing_is_lost_or_sent_twice(tmp_path):
         after = network.read_trades("sp1")
         assert after == network.read_trades("sp2")
         assert {trade for trade, one in before.items() if one != "NMAT"} <= after.keys()
-        used = [name.partition(":")[0] for name in as_data("stats", network.folder("sp2"))["contracts"]]
+        used = [
+            name.partition(":")[0] for name in as_data("trade", "stats", network.folder("sp2"))["contracts"]
+        ]
         assert used == ["matching/7", "matching/8"]
     assert (network.list_instructions("NEWM"), network.list_instructions("CANC")) == expected
     for sp, client in (("sp1", "broker-files"), ("sp2", "manager-cp932")):
         answers = [one.read_bytes() for one in (network.folder(sp) / "exchange" / client / "out").iterdir()]
         assert len(set(answers)) == len(answers) > len(after)
         assert list((network.folder(sp) / "exchange" / client / "error").iterdir()) == []
-        done("audit", network.folder(sp))
+        done("ledger", "audit", network.folder(sp))
 
 
 def open_trades_under_7(network: VotingNetwork) -> dict[str, str]:

@@ -162,7 +162,7 @@ class _FailoverNetwork(RecoveryNetwork):
         key = self.folder / "backup-key"
         options = ["--key", key, "--host", host.name, "--takeover-after", SILENCE_SECONDS]
         await current_program().run(
-            "standby", vault, host.folder, *options, *["--primary"] * place.is_primary
+            "node", "standby", vault, host.folder, *options, *["--primary"] * place.is_primary
         )
         assert (host.folder / NODE_FILE).exists(), "the command has succeeded"
         shutil.rmtree(vault)

@@ -102,7 +102,7 @@ async def lose_keys(scene: IncidentContext) -> None:
     card = provider.folder / CARD_FILE
     for voter in (other, second):
         await scene.stage.run(voter.sp, "network", "replace-key", card, voter.folder)
-    members = await scene.stage.run_json(other.sp, "members")
+    members = await scene.stage.run_json(other.sp, "network", "members")
     numbers = {one["lei"]: one["next_number"] for one in members["institutions"]}
     for lei in leis:
         identity, statement = scene.stage.folder / "institutions" / lei, scene.stage.folder / f"{lei}.json"

@@ -205,7 +205,7 @@ class DrillNetwork(Demo):
 
     async def check_audits(self) -> None:
         """Check that `yakujo ledger audit` has no findings at any node."""
-        audits = {sp: await self.run_json(sp, "audit") for sp in self.providers}
+        audits = {sp: await self.run_json(sp, "ledger", "audit") for sp in self.providers}
         findings = (f"{sp}: {one['text']}" for sp, audit in audits.items() for one in audit["findings"])
         self.account.check("`yakujo ledger audit` finds nothing at any node", findings)
 

@@ -183,7 +183,7 @@ class RecoveryNetwork(DrillNetwork):
             yield text
         trades: dict[str, tuple[str, object]] = {}
         for sp in self.providers:
-            for trade in await self.run_json(sp, "trades", "--limit", "1000000"):
+            for trade in await self.run_json(sp, "trade", "list", "--limit", "1000000"):
                 for own in ("broker_settlement", "investor_settlement"):  # only that firm's provider has it
                     trade.pop(own, None)
                 known = trades.setdefault(trade["trade"], (sp, trade))

@@ -40,14 +40,16 @@ async def found_providers(
     first, *others = founders = [folder / sp for sp in members]
     write_toml_data(folder / "plan.toml", plan)
     cards = [one / CARD_FILE for one in founders]
-    assemble = ("assemble", folder / "plan.toml", *cards, "--output", first / NETWORK_FILE)
-    await program.run_all([*_cards(folder, firms, members), assemble, ("sign", first)])
+    assemble = ("network", "assemble", folder / "plan.toml", *cards, "--output", first / NETWORK_FILE)
+    await program.run_all([*_cards(folder, firms, members), assemble, ("network", "sign", first)])
     for other in others:
         shutil.copy(first / NETWORK_FILE, other)
     signatures = [one / f"{one.name}.signature.toml" for one in founders]
-    collect = [("sign", one, *(file for file in signatures if file.parent != one)) for one in founders]
+    collect = [
+        ("network", "sign", one, *(file for file in signatures if file.parent != one)) for one in founders
+    ]
     if others:
-        await program.run_all([*(("sign", other) for other in others), *collect])
+        await program.run_all([*(("network", "sign", other) for other in others), *collect])
     return tuple(
         replace(one, program=program) for one in configure_providers(folder, firms, members, is_older=True)
     )
@@ -56,14 +58,14 @@ async def found_providers(
 def _cards(folder: Path, trading: Sequence[DemoFirm], members: Sequence[str]) -> Iterator[tuple[str, ...]]:
     """Yield the commands that create all keys and have the institutions sign their providers' cards."""
     for firm in trading:
-        yield "identity", str(folder / "institutions" / firm.lei), "--institution", firm.lei
+        yield "firm", "identity", str(folder / "institutions" / firm.lei), "--institution", firm.lei
     for sp in members:
         firms = [firm for firm in trading if firm.sp == sp]
         institutions = [word for firm in firms for word in ("--institution", firm.lei)]
         yield "init", str(folder / sp), "--member", "--sp", sp, "--bic", PROVIDER_BICS[sp], *institutions
         for firm in firms:
             identity, card = folder / "institutions" / firm.lei, folder / sp / CARD_FILE
-            yield "delegate", str(identity), str(card), "--founding", build_network_plan()["name"]
+            yield "firm", "delegate", str(identity), str(card), "--founding", build_network_plan()["name"]
 
 
 def _plan() -> dict[str, Any]:

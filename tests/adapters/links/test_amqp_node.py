@@ -151,7 +151,7 @@ async def test_an_operator_connects_a_client_to_a_running_node(tmp_path: Path):
     assert (tmp_path / "restored" / state).read_bytes() == (folder / state).read_bytes()
     shadow = tmp_path / "shadow"
     made = await asyncio.to_thread(
-        yakujo, "shadow", "init", shadow, "--of", folder, "--port", str(free_ports(3))
+        yakujo, "node", "shadow", "init", shadow, "--of", folder, "--port", str(free_ports(3))
     )
     assert made.returncode == 0, made.stderr
     assert tomllib.loads((shadow / "clients" / "manager.toml").read_text())["link"]["kind"] == "copies"

@@ -36,7 +36,7 @@ def folder(tmp_path: Path) -> Path:
 
 def checked(folder: Path, raw: bytes, client: str = NAME) -> tuple[int, str]:
     (folder / "sample").write_bytes(raw)
-    done = yakujo("alliance", "check", client, folder / "sample", folder)
+    done = yakujo("client", "alliance", "check", client, folder / "sample", folder)
     assert LEFT.decode() not in done.stdout + done.stderr
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
@@ -76,7 +76,7 @@ def test_a_key_that_others_can_read_fails_the_check_and_the_start(folder: Path):
 
 
 def test_a_shadow_has_the_key_of_its_node(folder: Path, tmp_path: Path):
-    assert yakujo("shadow", "init", tmp_path / "beside", "--of", folder).returncode == 0
+    assert yakujo("node", "shadow", "init", tmp_path / "beside", "--of", folder).returncode == 0
     assert checked(tmp_path / "beside", signed(ack("R1")))[0] == 0
     assert checked(tmp_path / "beside", ack("R1"))[0] == 1
 
@@ -92,7 +92,10 @@ def test_a_running_node_reloads_its_key_and_backs_it_up(folder: Path, tmp_path: 
         until(
             lambda: (
                 (reference, status)
-                in [(one["reference"], one["status"]) for one in as_data("alliance", "reports", NAME, folder)]
+                in [
+                    (one["reference"], one["status"])
+                    for one in as_data("client", "alliance", "reports", NAME, folder)
+                ]
             )
         )
 
@@ -107,14 +110,14 @@ def test_a_running_node_reloads_its_key_and_backs_it_up(folder: Path, tmp_path: 
         assert yakujo("reload", folder).returncode == 0
         arrives("3", signed(system_message("011", "R2"), RIGHT + LEFT), "R2", "delivered")
         arrives("4", signed(ack("R1")), "(unnamed, unauthenticated)", "unauthenticated")
-        listed = yakujo("alliance", "reports", NAME, folder).stdout
+        listed = yakujo("client", "alliance", "reports", NAME, folder).stdout
         assert "R1 0 rejected T27" in " ".join(listed.split())
         reader, vault, back = tmp_path / "reader", tmp_path / "vault", tmp_path / "back"
         assert yakujo("keys", "reader", reader, "--name", "vault").returncode == 0
         assert yakujo("backup", "take", vault, folder, "--reader", reader / "reader.toml").returncode == 0
     yakujo("backup", "restore", vault, back, "--key", reader)
     assert checked(back, signed(ack("R1"), RIGHT + LEFT))[0] == 0
-    assert len(as_data("alliance", "reports", NAME, back)) == 3
+    assert len(as_data("client", "alliance", "reports", NAME, back)) == 3
 
 
 def test_worker_processes_verify_and_a_resend_is_a_signed_possible_duplicate(folder: Path):
@@ -137,7 +140,7 @@ def test_worker_processes_verify_and_a_resend_is_a_signed_possible_duplicate(fol
         (exchange / "in" / ".1").rename(exchange / "in" / "1.fin")
         until(rejections)
         [first] = rejections()
-        until(lambda: yakujo("resend", "manager-mt", folder).returncode == 0)
+        until(lambda: yakujo("client", "resend", "manager-mt", folder).returncode == 0)
         until(lambda: rejections() != [first])
     [again] = rejections()  # under the same name
     fin = first.partition(b"{S:")[0]

@@ -168,7 +168,7 @@ def test_the_served_options_are_those_of_the_commands():
     ("typed", "expected"),
     [
         ("status", ("status", ".")),
-        ("trades --limit 5 sp1 --status=MAGR", ("trades", "sp1")),
+        ("trade list --limit 5 sp1 --status=MAGR", ("trade list", "sp1")),
         ("trade explain sp2 --institution sp3 sp1", ("trade explain", "sp1")),
         ("trade explain sp2", ("trade explain", ".")),
         ("trade history A1 --save out", None),
@@ -188,7 +188,7 @@ def test_only_listed_commands_and_options_are_handed_over(typed, expected, monke
     ("arguments", "variables", "code"),
     [
         (("trade", "list"), {}, 0),
-        (("trades", "node/node.toml", "--json"), {}, 0),
+        (("trade", "list", "node/node.toml", "--json"), {}, 0),
         (("trade", "list", "--limit", "0"), {}, 2),
         (("trade", "explain", TRADE, "node"), {"LANG": "ja_JP.UTF-8", "LC_ALL": "", "COLUMNS": "40"}, 0),
         (("trade", "explain", TRADE), {"FORCE_COLOR": "1", "TERM": "xterm", "TZ": "America/Lima"}, 0),

@@ -56,17 +56,17 @@ def warnings(folder: Path) -> list[str]:
     return [found["text"] for found in as_data("check", folder) if found["verdict"] == "warning"]
 
 
-@pytest.mark.parametrize("command", ["run", "status", "trades"])
+@pytest.mark.parametrize("command", ["run", "status", "trade list"])
 def test_no_node_here(tmp_path: Path, command: str):
-    done = yakujo(command, tmp_path)
+    done = yakujo(*command.split(), tmp_path)
     assert (done.returncode, done.stderr.count("\n")) == (2, 1)
     assert "node.toml cannot be read" in done.stderr
     assert "Give the node's folder after the command" in done.stderr
 
 
-@pytest.mark.parametrize("command", ["run", "status", "trades"])
+@pytest.mark.parametrize("command", ["run", "status", "trade list"])
 def test_a_file_of_the_node_in_the_place_of_its_folder(folder: Path, command: str):
-    done = yakujo(command, folder / "network.toml")
+    done = yakujo(*command.split(), folder / "network.toml")
     assert done.returncode == 2
     assert f"{folder / 'network.toml'} is a file. Give the node's folder after the command" in done.stderr
 
@@ -168,11 +168,11 @@ def test_a_file_in_the_place_of_a_clients_folder(folder: Path):
 @pytest.mark.parametrize(
     ("typed", "told"),
     [
-        (["today", "--day", "20.11.2026"], "'20.11.2026' is invalid: write it as 2026-11-20"),
-        (["stats", "--by", "25:00"], "'25:00' is invalid: write it as 15:50 or 15:50:00"),
-        (["trades", "--limit", "ten"], "'--limit': write a whole number, with digits only"),
-        (["trades", "--status", "open"], "'--status': 'open' is not one of 'nmat'"),
-        (["submit", "x", "--wait", "soon"], "'--wait': write a number"),
+        (["trade", "breaks", "--day", "20.11.2026"], "'20.11.2026' is invalid: write it as 2026-11-20"),
+        (["trade", "stats", "--by", "25:00"], "'25:00' is invalid: write it as 15:50 or 15:50:00"),
+        (["trade", "list", "--limit", "ten"], "'--limit': write a whole number, with digits only"),
+        (["trade", "list", "--status", "open"], "'--status': 'open' is not one of 'nmat'"),
+        (["firm", "submit", "x", "--wait", "soon"], "'--wait': write a number"),
     ],
 )
 def test_a_value_that_cannot_be(typed: list[str], told: str):
@@ -204,7 +204,7 @@ def test_a_folder_of_settings_that_has_gone_away(folder: Path, place: str):
         assert (reloaded.returncode, f"{folder / place} cannot be read" in reloaded.stderr) == (1, True)
         (folder / "away").rename(mounted)
         node.drop("broker-files", folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", folder))
+        until(lambda: as_data("trade", "list", folder))
 
 
 def test_a_node_that_never_ran(folder: Path):
@@ -315,14 +315,14 @@ def test_a_plan_and_cards_that_do_not_fit(folder: Path, tmp_path: Path):
     wrong = [[plan, card], [tmp_path / "there is no mapping none", card], [plan, plan], [shipped, card, card]]
     wrong.append([shipped, unsigned])
     for arguments in wrong:
-        done = yakujo("assemble", *arguments, "--output", output)
+        done = yakujo("network", "assemble", *arguments, "--output", output)
         assert (done.returncode, done.stderr.count("\n"), output.exists()) == (2, 1, False)
     assert yakujo("init", tmp_path / "sp2", "--member", "--sp", "sp2").returncode == 0
     plan.write_text('\ufeffname = "x"\nreplicas = 3\n', encoding="utf-16-le")
-    too_few = yakujo("assemble", plan, tmp_path / "sp2" / "member.toml", "--output", output)
+    too_few = yakujo("network", "assemble", plan, tmp_path / "sp2" / "member.toml", "--output", output)
     assert (too_few.returncode, output.exists()) == (2, False)
     assert "replicas = 3, but only sp2 gave cards" in too_few.stderr
-    taken = yakujo("assemble", plan, card, "--output", folder / "network.toml")
+    taken = yakujo("network", "assemble", plan, card, "--output", folder / "network.toml")
     assert "not overwritten" in taken.stderr
 
 
@@ -330,18 +330,18 @@ def test_founders_and_institutions_sign_what_is_theirs(folder: Path, tmp_path: P
     """A signature on the wrong thing is refused where it is made."""
     card, identity = folder / "member.toml", folder / "institutions" / "YAKUJOTRIALBROKER023"
     stranger = tmp_path / "stranger"
-    assert yakujo("identity", stranger, "--institution", "54930000000000000A01").returncode == 0
-    strange = yakujo("delegate", stranger, card, "--founding", "example")
+    assert yakujo("firm", "identity", stranger, "--institution", "54930000000000000A01").returncode == 0
+    strange = yakujo("firm", "delegate", stranger, card, "--founding", "example")
     assert "does not ask 54930000000000000A01 for a delegation" in strange.stderr
     for options in ([], ["--founding", "example", "--number", "1"]):
-        done = yakujo("delegate", identity, card, *options)
+        done = yakujo("firm", "delegate", identity, card, *options)
         assert (done.returncode, "give either --founding NAME, or" in done.stderr) == (2, True)
-    not_an_lei = yakujo("identity", tmp_path / "x", "--institution", "nobody")
+    not_an_lei = yakujo("firm", "identity", tmp_path / "x", "--institution", "nobody")
     assert (not_an_lei.returncode, "is not an LEI" in not_an_lei.stderr) == (2, True)
-    not_a_signature = yakujo("sign", folder, folder / "node.toml")
+    not_a_signature = yakujo("network", "sign", folder, folder / "node.toml")
     assert (not_a_signature.returncode, "is not a founder's signature" in not_a_signature.stderr) == (2, True)
     before = (folder / "network.toml").read_bytes()
-    again = yakujo("sign", folder)
+    again = yakujo("network", "sign", folder)
     assert (again.returncode, "all founders have signed" in again.stdout) == (0, True)
     assert (folder / "network.toml").read_bytes() == before
 
@@ -404,10 +404,18 @@ BROKER, INVESTOR = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
             1,
             "investor: LEI has a wrong check digit",
         ),
-        (["revoke", "{identity}", "sp1"], 2**53, "number: input should be less than or equal to"),
-        (["delegate", "{identity}", "{folder}/member.toml"], 2**70, "number: input should be less than"),
+        (["firm", "revoke", "{identity}", "sp1"], 2**53, "number: input should be less than or equal to"),
+        (
+            ["firm", "delegate", "{identity}", "{folder}/member.toml"],
+            2**70,
+            "number: input should be less than",
+        ),
         (["keys", "shred", "{identity}", "2026-11-20"], 2**70, "number: input should be less than"),
-        (["replace-identity", "{identity}", "{identity}"], 2**70, "number: input should be less than"),
+        (
+            ["firm", "replace-identity", "{identity}", "{identity}"],
+            2**70,
+            "number: input should be less than",
+        ),
     ],
 )
 def test_an_invalid_statement_is_rejected(

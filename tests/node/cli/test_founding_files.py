@@ -15,8 +15,8 @@ BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 def test_a_card_that_is_signed_under_either_name_is_signed_under_both(tmp_path: Path, name: str):
     made = yakujo("init", tmp_path / "sp7", "--member", "--sp", "sp7", "--institution", BROKER)
     assert "sp7.member.toml" in made.stdout
-    yakujo("identity", tmp_path / "broker", "--institution", BROKER)
-    yakujo("delegate", tmp_path / "broker", tmp_path / "sp7" / name, "--founding", "example")
+    yakujo("firm", "identity", tmp_path / "broker", "--institution", BROKER)
+    yakujo("firm", "delegate", tmp_path / "broker", tmp_path / "sp7" / name, "--founding", "example")
     for either in ("sp7.member.toml", "member.toml"):
         assert load_card(tmp_path / "sp7" / either).delegations[BROKER].signature
 
@@ -27,13 +27,13 @@ def test_check_warns_of_the_examples_bic_unless_init_was_given_one(tmp_path: Pat
     yakujo("init", two, "--member", "--sp", "sp2", "--institution", MANAGER, "--bic", "SPBBJPJT")
     cards = [folder / f"{folder.name}.member.toml" for folder in folders]
     for lei, card in zip((BROKER, MANAGER), cards, strict=True):
-        yakujo("identity", tmp_path / lei, "--institution", lei)
-        yakujo("delegate", tmp_path / lei, card, "--founding", "example")
+        yakujo("firm", "identity", tmp_path / lei, "--institution", lei)
+        yakujo("firm", "delegate", tmp_path / lei, card, "--founding", "example")
     for folder in folders:
-        yakujo("assemble", one / "plan.toml", *cards, "--output", folder / "network.toml")
-        yakujo("sign", folder)
-    yakujo("sign", one, two / "sp2.signature.toml")
-    yakujo("sign", two, one / "sp1.signature.toml")
+        yakujo("network", "assemble", one / "plan.toml", *cards, "--output", folder / "network.toml")
+        yakujo("network", "sign", folder)
+    yakujo("network", "sign", one, two / "sp2.signature.toml")
+    yakujo("network", "sign", two, one / "sp1.signature.toml")
     first, second = (yakujo("check", "--json", folder).stdout for folder in folders)
     assert "provider_bic is the example's SPAAJPJT" in first
     assert "provider_bic" not in second

@@ -36,19 +36,19 @@ def test_one_command_founds_a_network_without_identity_keys(tmp_path: Path):
 def test_an_interrupted_join_is_repeated_with_the_same_keys(tmp_path: Path):
     first, second, file = tmp_path / "sp1", tmp_path / "sp2", tmp_path / "invitation.toml"
     found(first)
-    assert "without a port" in yakujo("invite", "sp2", first, "--host", "127.0.0.1:14223").stderr
-    assert yakujo("invite", "sp2", first, "--host", "127.0.0.1", "--output", file).returncode == 0
+    assert "without a port" in yakujo("network", "invite", "sp2", first, "--host", "127.0.0.1:14223").stderr
+    assert yakujo("network", "invite", "sp2", first, "--host", "127.0.0.1", "--output", file).returncode == 0
     assert file.stat().st_mode & 0o777 == 0o600
     options = ("--host", "127.0.0.1", "--bic", "SPCCGB2L", "--port", str(free_ports(3)))
-    joined = yakujo("join", file, second, *options)
+    joined = yakujo("network", "join", file, second, *options)
     assert load_network(first / "network.toml").id.hex() in joined.stdout
-    assert yakujo("join", file, second, *options) == joined
+    assert yakujo("network", "join", file, second, *options) == joined
     (second / "node.toml").unlink()
-    assert yakujo("join", file, second, *options) == joined
+    assert yakujo("network", "join", file, second, *options) == joined
     assert errors(first) == errors(second) == []
-    assert "earlier releases do not support" in yakujo("downgrade", first).stderr
-    assert yakujo("join", file, first, *options).returncode == 2
-    assert yakujo("join", first / "network.toml", second, *options).returncode == 2
+    assert "earlier releases do not support" in yakujo("node", "downgrade", first).stderr
+    assert yakujo("network", "join", file, first, *options).returncode == 2
+    assert yakujo("network", "join", first / "network.toml", second, *options).returncode == 2
 
 
 def test_a_stopped_founder_does_not_vote_for_a_member_that_cannot_reach_it(tmp_path: Path):
@@ -57,7 +57,7 @@ def test_a_stopped_founder_does_not_vote_for_a_member_that_cannot_reach_it(tmp_p
     yakujo("init", second, "--member", "--sp", "sp2")
     with Daemon(first):
         pass
-    vote = yakujo("admit", second / "member.toml", first)
+    vote = yakujo("network", "admit", second / "member.toml", first)
     assert (vote.returncode, "cannot reach this node" in vote.stderr) == (2, True)
 
 

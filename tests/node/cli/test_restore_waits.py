@@ -26,7 +26,7 @@ def test_a_ledger_that_sends_nothing_is_reported(
 
     monkeypatch.setattr(restore, "caught_up", caught_up)
     monkeypatch.setattr(restore, "SILENT_SECONDS", 0.05)
-    done = yakujo("restore", folder)
+    done = yakujo("node", "replace-store", folder)
     assert done.returncode == 0, done.stderr
     assert ("more than half of the members' nodes must be running" in done.stderr) is is_told
     assert "The store has all 1 blocks" in done.stdout

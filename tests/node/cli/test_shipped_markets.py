@@ -41,10 +41,15 @@ def found_by_plan(folder: Path, plan: str) -> Path:
     yakujo("init", folder, "--member", "--sp", "sp1")
     (folder / "plan.toml").write_text(f'name = "planned"\nreplicas = 1\n{plan}')
     made = yakujo(
-        "assemble", folder / "plan.toml", folder / "member.toml", "--output", folder / "network.toml"
+        "network",
+        "assemble",
+        folder / "plan.toml",
+        folder / "member.toml",
+        "--output",
+        folder / "network.toml",
     )
     assert made.returncode == 0, made.stderr
-    yakujo("sign", folder)
+    yakujo("network", "sign", folder)
     return folder
 
 

@@ -49,7 +49,7 @@ async def test_the_deadline_of_signed_rules_is_shown_or_reported_as_missing(tmp_
         await scene.settled()
     (node.folder / "node.toml").write_text(SETTINGS)
     write_toml(node.folder / "network.toml", node.network)
-    asked = ("today", node.folder, "--day", str(DAY), "--english")
+    asked = ("trade", "breaks", node.folder, "--day", str(DAY), "--english")
 
     without = yakujo(*asked)
     assert (without.returncode, "deadline" in without.stdout) == (0, False), without.stderr

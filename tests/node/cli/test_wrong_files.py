@@ -16,10 +16,16 @@ def folder(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(
     ("command", "told"),
     [
-        (("submit",), "is not a firm's statement: name the file that `yakujo firm delegate` or a similar"),
-        (("admit",), "is not a member's card: name the file member.toml that `yakujo init --member` wrote"),
         (
-            ("rebuild", "--sign"),
+            ("firm", "submit"),
+            "is not a firm's statement: name the file that `yakujo firm delegate` or a similar",
+        ),
+        (
+            ("network", "admit"),
+            "is not a member's card: name the file member.toml that `yakujo init --member` wrote",
+        ),
+        (
+            ("ledger", "rebuild", "--sign"),
             "is not the statement of a generation, as `yakujo ledger rebuild --propose` writes",
         ),
     ],

@@ -30,7 +30,7 @@ def test_a_full_disk_under_the_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             raise OSError(errno.ENOSPC, "No space left on device")
 
     monkeypatch.setattr(os, "fsync", full)
-    done = yakujo("identity", tmp_path / "broker", "--institution", "YAKUJOTRIALBROKER023")
+    done = yakujo("firm", "identity", tmp_path / "broker", "--institution", "YAKUJOTRIALBROKER023")
     assert done.returncode == 2
     assert f"{tmp_path}/broker" in done.stderr
     assert "No space left on device. Free some disk space" in done.stderr

@@ -16,11 +16,11 @@ async def test_a_removal_outlasts_a_reload(tmp_path: Path) -> None:
     folder, roster = tmp_path / "node", Roster(tmp_path / "node" / "data")
     assert yakujo("init", folder).returncode == 0
     own = ("--full-name", "Ann Lee", "--institution", "YAKUJOTRIALFUNDS0017", "--role", "administer")
-    assert yakujo("page", "add", "ann", folder, *own).returncode == 0
+    assert yakujo("user", "add", "ann", folder, *own).returncode == 0
     async with served(folder):
         await until(lambda: "ann" in roster.entries)
-        assert "signed out" in (await asyncio.to_thread(yakujo, "page", "remove", "ann", folder)).stdout
+        assert "signed out" in (await asyncio.to_thread(yakujo, "user", "remove", "ann", folder)).stdout
         await until(lambda: "ann" not in roster.entries)
         assert (await asyncio.to_thread(yakujo, "reload", folder)).returncode == 0
     assert "ann" not in roster.entries
-    assert "removed" in yakujo("page", "people", folder).stdout
+    assert "removed" in yakujo("user", "list", folder).stdout

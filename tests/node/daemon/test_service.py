@@ -27,7 +27,7 @@ def units(root: Path) -> list[Path]:
 
 def test_an_installation_has_the_names_of_the_machine(tmp_path: Path) -> None:
     """Units, user and folder are those that the operator asks for."""
-    done = yakujo("install", "/srv/node1", "--user", "ledger", "--root", tmp_path)
+    done = yakujo("node", "install", "/srv/node1", "--user", "ledger", "--root", tmp_path)
     assert (done.returncode, "yakujo check /srv/node1" in done.stdout) == (0, True)
     [unit] = [path for path in units(tmp_path) if path.name == "yakujo.service"]
     text = unit.read_text()
@@ -39,14 +39,14 @@ def test_an_installation_has_the_names_of_the_machine(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("folder", ["/srv/my node", "/srv/100%", "/srv/$HOME"])
 def test_a_folder_that_a_unit_cannot_name_is_refused(tmp_path: Path, folder: str) -> None:
-    done = yakujo("install", folder, "--root", tmp_path)
+    done = yakujo("node", "install", folder, "--root", tmp_path)
     assert (done.returncode, folder in done.stderr, units(tmp_path)) == (2, True, [])
 
 
 @analysed
 def test_units_are_sound_and_closed(tmp_path: Path) -> None:
     """systemd finds no mistake in the units, and judges that they expose little of the machine."""
-    assert yakujo("install", "--root", tmp_path).returncode == 0
+    assert yakujo("node", "install", "--root", tmp_path).returncode == 0
     for unit in units(tmp_path):
         checked = subprocess.run(
             ["systemd-analyze", "verify", unit], capture_output=True, text=True, check=False

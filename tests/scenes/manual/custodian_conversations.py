@@ -93,7 +93,7 @@ class ConversationRunner:
         """Have the asset manager's book say this: one proposes it, and another approves it on the page."""
         given = ("--institution", "YAKUJOTRIALFUNDS0017", "--person", "Tanaka")
         assert yakujo("propose", "details", file, self.node, *given).returncode == 0
-        address = yakujo("page", "trial", self.node).stdout.split()[0]
+        address = yakujo("user", "trial", self.node).stdout.split()[0]
         at, _, secret = address.partition("/sign-in/")
         await listening(int(at.rpartition(":")[2]), PATIENCE_SECONDS)
         async with ClientSession(cookie_jar=DummyCookieJar()) as session:
@@ -108,7 +108,7 @@ class ConversationRunner:
     def _is_heard(self, line: str) -> bool:
         _, who, wanted = line.removeprefix("# ").split(" ", maxsplit=2)
         if line.startswith("# trace "):
-            told = yakujo("trace", who, self.node).stdout
+            told = yakujo("trade", "history", who, self.node).stdout
             return re.search(wanted, " ".join(told.split())) is not None
         is_fix = isinstance(self.parties[who], FixParty)
         return any(fits(text, wanted) if is_fix else re.search(wanted, text) for text in self.heard(who))

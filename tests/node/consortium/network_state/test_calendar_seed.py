@@ -67,7 +67,7 @@ def test_the_command_writes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str
     file = tmp_path / "jpx.toml"
     for more in ([], ["--output", str(file)]):
         with pytest.raises(SystemExit) as ended:
-            app(["calendar", "make", "JPX", "--from", "2026", "--to", "2028", *more])
+            app(["data", "calendar", "make", "JPX", "--from", "2026", "--to", "2028", *more])
         assert ended.value.code == 0
     assert (
         file.read_text(encoding="utf-8")
@@ -75,7 +75,7 @@ def test_the_command_writes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str
         == format_calendar(draft_calendar("JPX", 2026, 2028))
     )
     with pytest.raises(SystemExit) as ended:
-        app(["calendar", "make", "JPX", "--from", "2026", "--to", "2028", "--output", str(file)])
+        app(["data", "calendar", "make", "JPX", "--from", "2026", "--to", "2028", "--output", str(file)])
     assert ended.value.code == 2
     assert str(file) in capsys.readouterr().err
 

@@ -36,19 +36,19 @@ def test_a_released_node_goes_on_where_it_was(release: Path, tmp_path: Path):
     close_store(open_store(store), store)  # as each start does: changes of the tables are made here
     told = {name: json.loads((release / f"{name}.json").read_text()) for name in ("trades", "stats")}
     with at_recorded_time(told["stats"]):
-        for name, said in told.items():
-            assert list(missing(said, as_data(name, folder))) == []
+        assert list(missing(told["trades"], as_data("trade", "list", folder))) == []
+        assert list(missing(told["stats"], as_data("trade", "stats", folder))) == []
     with Daemon(folder) as daemon:
         until(lambda: as_data("status", folder)["outbox"] == 0)
-        assert list(missing(told["trades"], as_data("trades", folder))) == []
+        assert list(missing(told["trades"], as_data("trade", "list", folder))) == []
         with at_recorded_time(told["stats"]):
-            assert list(missing(told["stats"], as_data("stats", folder), MOVES_ON)) == []
+            assert list(missing(told["stats"], as_data("trade", "stats", folder), MOVES_ON)) == []
         for message in sorted(AFTER.glob("*/*"), key=lambda path: path.name):
             daemon.drop(message.parent.name, message)
         agreed = {"A20261120-1", "A20261120-6-0", "A20261120-7"}  # 6: the last of its parts was missing
         until(lambda: references(folder, "MAGR") == agreed)
         until(lambda: all(client["waiting"] == 0 for client in as_data("status", folder)["deliveries"]))
-    kept = {trade["trade"]: trade for trade in as_data("trades", folder)}
+    kept = {trade["trade"]: trade for trade in as_data("trade", "list", folder)}
     assert {(one["quantity"], one["price"]) for one in kept.values() if one["status"] == "CANC"} == {
         ("30000", "2845.5")
     }
@@ -82,5 +82,5 @@ def tables(connection: sqlite3.Connection) -> dict[str, list[tuple[object, ...]]
 
 def references(folder: Path, status: str) -> set[str]:
     """The investors' references of the trades that stand so."""
-    found = as_data("trades", folder, "--status", status)
+    found = as_data("trade", "list", folder, "--status", status)
     return {reference for trade in found for reference in trade["investor_references"]}

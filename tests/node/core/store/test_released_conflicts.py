@@ -47,7 +47,7 @@ def expect_once(clients: OutageClients, *instructed: int) -> None:
 
 
 def read_settlement(clients: OutageClients, trade: int) -> tuple[str, str]:
-    listed = as_data("trades", clients.folder, "--limit", "1000")
+    listed = as_data("trade", "list", clients.folder, "--limit", "1000")
     [found] = (one for one in listed if one["quantity"] == str(trade))
     return found["broker_settlement"], found["investor_settlement"]
 
@@ -115,5 +115,5 @@ def test_packed_answers_are_read(clients: OutageClients):
 def test_the_store_is_whole(clients: OutageClients):
     """The audit reads the packs again from the ledger, and compares them with the stored answers."""
     for command in ("audit", "scrub"):
-        done = yakujo(command, clients.folder)
+        done = yakujo("ledger", command, clients.folder)
         assert done.returncode == 0, done.stdout + done.stderr

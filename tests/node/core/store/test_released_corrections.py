@@ -94,14 +94,14 @@ def test_the_blotter_still_lacks_its_trade_and_the_next_one_replaces_it(tmp_path
 
 def test_a_keyed_row_is_amended_and_its_repeated_neighbour_stays(provider: Provider):
     clients, (repeated, amended, _) = provider.clients, trades.ROWS
-    known = {one["trade"] for one in as_data("trades", clients.folder)}
+    known = {one["trade"] for one in as_data("trade", "list", clients.folder)}
     change = build_table(trades.TABLE, "AMEND", amended, extra_yen=7).partition(b"\n")[2]
     clients.drop(trades.TABLE, "csv", build_table(trades.TABLE, "NEW", repeated) + change)
     provider.expect()  # the broker has yet to consent
     clients.send("AS", amended, REPLACE, extra_yen=7)
     provider.confirm_cancellation(amended)
     provider.expect(("NEWM", amended, 4200 * 1049))
-    assert {one["trade"] for one in as_data("trades", clients.folder)} == known
+    assert {one["trade"] for one in as_data("trade", "list", clients.folder)} == known
 
 
 def test_the_backdated_tariff_is_offered_to_both_firms_and_instructed(provider: Provider):

@@ -43,7 +43,7 @@ def list_items(clients: SharedCustodianClients, firm: str, trade: int) -> list[d
 
 def test_the_store_is_whole_and_nothing_is_instructed_again(clients: SharedCustodianClients):
     for command in ("audit", "scrub"):
-        clients.run(command, clients.folder)
+        clients.run("ledger", command, clients.folder)
     for trade, commission in ((trades.CURED, 101), (trades.FROM_JSON, 0), (trades.STATED, 0)):
         expect(clients, trade, ("NEWM", calculate_net(trade) + commission))
     for firm in FIRMS:
@@ -57,7 +57,11 @@ async def test_the_cure_holds_until_staff_withdraw_it_under_their_mandates(clien
     await clients.sign_rules(f"/habits/JPY-{FIRMS['broker']}?withdraw=true")
     clients.send_side("manager", 400, commission=400)
     clients.send_side("broker", 400, commission=401)
-    until(lambda: "400" in [one["quantity"] for one in as_data("trades", clients.folder, "--status", "MISM")])
+    until(
+        lambda: (
+            "400" in [one["quantity"] for one in as_data("trade", "list", clients.folder, "--status", "MISM")]
+        )
+    )
     expect(clients, 400)
 
 
@@ -98,7 +102,7 @@ def test_the_drafted_json_client_is_read_and_answered(clients: SharedCustodianCl
 def test_the_upgrade_shows_contradicted_trades_and_changes_no_instruction(tmp_path: Path):
     funds = sorted(one for trade in contradictions.INSTRUCTED.values() for one in trade.values())
     with start_upgraded("contradictions", tmp_path) as clients:
-        clients.run("audit", clients.folder)
+        clients.run("ledger", "audit", clients.folder)
         for firm in FIRMS:
             assert list_items(clients, firm, contradictions.SOUND) == []
             first = clients.read_queue(firm)["items"][:3]

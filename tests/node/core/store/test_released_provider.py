@@ -155,7 +155,7 @@ def test_a_tables_next_file_amends_and_cancels_the_right_trades(provider: Provid
     clients, (repeated, amended, cancelled) = provider.clients, trades.TABLES[client]
     changes = build_table(client, "AMEND", amended, extra_yen=7), build_table(client, "CANCEL", cancelled)
     rows = b"".join(one.partition(b"\n")[2] for one in changes)
-    known = {one["trade"] for one in as_data("trades", provider.node)}
+    known = {one["trade"] for one in as_data("trade", "list", provider.node)}
     clients.drop(client, "csv", build_table(client, "NEW", repeated) + rows)
     provider.expect()  # the broker has yet to consent
     clients.send("AS", amended, REPLACE, extra_yen=7)
@@ -163,4 +163,4 @@ def test_a_tables_next_file_amends_and_cancels_the_right_trades(provider: Provid
     for cancellation in provider.expect(("CANC", amended, 0), ("CANC", cancelled, 0)):
         clients.confirm_cancellation(cancellation)
     provider.expect(("NEWM", amended, 7))
-    assert {one["trade"] for one in as_data("trades", provider.node)} == known
+    assert {one["trade"] for one in as_data("trade", "list", provider.node)} == known

@@ -43,11 +43,11 @@ def test_live_and_archived_records_are_whole(node: Path, tmp_path: Path):
     store = node / "data" / STORE_FILE
     close_store(open_store(store), store)
     with at_recorded_time(json.loads((node / "expected" / "stats.json").read_text(encoding="utf-8"))):
-        for command in (("trades",), ("stats",), ("trace", "J-SETTLED")):
-            expected = json.loads((node / "expected" / f"{command[0]}.json").read_text(encoding="utf-8"))
-            assert list(missing(expected, as_data(*command, node))) == []
+        for name, command in (("trades", "list"), ("stats", "stats"), ("trace", "history J-SETTLED")):
+            expected = json.loads((node / "expected" / f"{name}.json").read_text(encoding="utf-8"))
+            assert list(missing(expected, as_data("trade", *command.split(), node))) == []
     for command in (("audit",), ("scrub",), ("prove", "--output", tmp_path, "J-SETTLED")):
-        done = yakujo(*command, node)
+        done = yakujo("ledger", *command, node)
         assert done.returncode == 0, done.stdout + done.stderr
     assert count_instructions(node, "settled") == 0, "the settled trade has left the live store"
     with closing(read_store(store)) as connection, include_archived(connection):
@@ -58,8 +58,8 @@ async def test_settlement_and_uploads_continue(node: Path, tmp_path: Path):
     sent = read_instructions(node)
     async with ClientSession(cookie_jar=DummyCookieJar(), headers={"Connection": "close"}) as session:
         with continue_on_recorded_day(node) as daemon:
-            user = await open_invitation(session, yakujo("page", "invite", "trial", node).stdout)
-            approver = await open_invitation(session, yakujo("page", "invite", "approver", node).stdout)
+            user = await open_invitation(session, yakujo("user", "invite", "trial", node).stdout)
+            approver = await open_invitation(session, yakujo("user", "invite", "approver", node).stdout)
             assert "SAFE-F1" in (await user.get("/settlement")).text
             await check_fund_export(user, node)
 

@@ -47,7 +47,7 @@ RESULTS = """\
 def beside(tmp_path: Path) -> Path:
     """A shadow of a trial node."""
     assert yakujo("init", tmp_path / "trial").returncode == 0
-    made = yakujo("shadow", "init", tmp_path / "beside", "--of", tmp_path / "trial")
+    made = yakujo("node", "shadow", "init", tmp_path / "beside", "--of", tmp_path / "trial")
     assert made.returncode == 0, made.stderr
     return tmp_path / "beside"
 
@@ -119,16 +119,16 @@ async def test_a_day_beside_another_system(
     (answered / "readme.txt").write_text("from the old system")
     before = files_under(copies)
     async with running(beside, ledger):
-        await until(lambda: as_data("shadow", "report", beside)["unread"])
+        await until(lambda: as_data("node", "shadow", "report", beside)["unread"])
     assert files_under(copies) == before
     assert arrived(beside) == 2  # after the restart, too
-    judge(as_data("shadow", "report", beside, "--client", MANAGER, "--csv", tmp_path / "sheet.csv"))
+    judge(as_data("node", "shadow", "report", beside, "--client", MANAGER, "--csv", tmp_path / "sheet.csv"))
     rows = list(csv.DictReader((tmp_path / "sheet.csv").read_text("utf-8-sig").splitlines()))
     assert [row["reference"] for row in rows if row["cause"] == "only the old system answers"] == ['="=0001"']
     known = "--without", "terms/settlement_date", "--without", "funds[0]/consumption_tax"
-    [left] = as_data("shadow", "report", beside, "--client", MANAGER, *known)["differences"]
+    [left] = as_data("node", "shadow", "report", beside, "--client", MANAGER, *known)["differences"]
     assert left["field"] == "funds[0]/net"
-    shown = yakujo("shadow", "report", beside)
+    shown = yakujo("node", "shadow", "report", beside)
     assert (shown.returncode, "rounding" in shown.stdout) == (1, True)
 
 
@@ -180,7 +180,7 @@ def test_a_shadow_has_no_client_that_it_could_answer(beside: Path, tmp_path: Pat
     (beside / "clients" / f"{MANAGER}.toml").unlink()
     found = {one["subject"]: one["verdict"] for one in as_data("check", beside)}
     assert found[f"client {MANAGER}"] == "error"
-    assert yakujo("shadow", "report", trial).returncode == 2
+    assert yakujo("node", "shadow", "report", trial).returncode == 2
 
 
 def test_a_shadow_may_have_master_data_of_its_own(tmp_path: Path) -> None:
@@ -189,14 +189,16 @@ def test_a_shadow_may_have_master_data_of_its_own(tmp_path: Path) -> None:
     assert yakujo("init", trial).returncode == 0
     security = '\n[[securities]]\nisin = "JP3837800006"\njapan_code = "7741"\n'
     plan.write_text((CONF / "plan.toml").read_text("utf-8") + security, "utf-8")
-    made = yakujo("shadow", "init", tmp_path / "own", "--of", trial, "--plan", plan, "--client", MANAGER)
+    made = yakujo(
+        "node", "shadow", "init", tmp_path / "own", "--of", trial, "--plan", plan, "--client", MANAGER
+    )
     assert made.returncode == 0, made.stderr
     past = tmp_path / "past.csv"
     past.write_bytes((trial / "samples" / "allocations.csv").read_bytes().replace(b",7203,", b",7741,"))
     for folder, refused in ((trial, 1), (tmp_path / "own", 0)):
-        assert as_data("replay", past, folder, "--client", MANAGER)["result"]["refused"] == refused
+        assert as_data("client", "replay", past, folder, "--client", MANAGER)["result"]["refused"] == refused
     plan.write_text(plan.read_text("utf-8").replace("YAKUJOTRIALFUNDS0017", "YAKUJOTRIALOTHER0099"), "utf-8")
-    refused = yakujo("shadow", "init", tmp_path / "other", "--of", trial, "--plan", plan)
+    refused = yakujo("node", "shadow", "init", tmp_path / "other", "--of", trial, "--plan", plan)
     assert (refused.returncode, (tmp_path / "other").exists()) == (2, False)
 
 

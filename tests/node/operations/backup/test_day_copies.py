@@ -92,7 +92,7 @@ def test_a_day_is_copied_once_and_outlives_pruning(member: StoppedNode, tmp_path
     written = yakujo("backup", "restore", vault, back, "--key", reader)
     assert written.returncode == 0, written.stdout + written.stderr
     assert files_of(back / "old") == originals
-    assert "the replay starts after block 24" in yakujo("restore", back, "--no-catch-up").stdout
+    assert "the replay starts after block 24" in yakujo("node", "replace-store", back, "--no-catch-up").stdout
 
     flip(day_file(member.folder, 5), -1)
     mended = yakujo("backup", "restore-days", vault, member.folder, "--key", reader)
@@ -137,9 +137,9 @@ def test_the_nightly_scrub_rotates_and_names_a_bad_day(member: StoppedNode):
 @pytest.mark.heavy
 def test_a_scrub_checks_the_other_days_while_one_is_lost(member: StoppedNode):
     """Each day has two blocks."""
-    before = json.loads(yakujo("scrub", member.folder, "--json").stdout)
+    before = json.loads(yakujo("ledger", "scrub", member.folder, "--json").stdout)
     day_file(member.folder, 2).unlink()
-    found = json.loads(yakujo("scrub", member.folder, "--json").stdout)
+    found = json.loads(yakujo("ledger", "scrub", member.folder, "--json").stdout)
     assert [one["old_day"] for one in found["findings"]] == ["1970-01-02"]
     assert "yakujo backup restore-days" in found["findings"][0]["text"]
     assert found["blocks"] == before["blocks"] - 2
@@ -149,14 +149,17 @@ def test_a_scrub_checks_the_other_days_while_one_is_lost(member: StoppedNode):
 @pytest.mark.heavy
 def test_an_audit_of_some_days_needs_only_their_files(member: StoppedNode):
     day_file(member.folder, 2).unlink()
-    done = yakujo("audit", member.folder, "--from", "1970-01-03", "--to", "1970-01-11", "--json")
+    done = yakujo("ledger", "audit", member.folder, "--from", "1970-01-03", "--to", "1970-01-11", "--json")
     found = json.loads(done.stdout)
     assert (done.returncode, found["first_sequence"], found["sequence"]) == (0, 5, 22)
     assert (found["checked"]["blocks"], found["passed_over"]) == (18, {"malformed": 1})
     with pytest.raises(ArchivedDayError, match=r"1970-01-02\.sealed"):
         audit_days(member.store, member.network, None, date(1970, 1, 2))
-    assert "no ledger block for those days" in yakujo("audit", member.folder, "--from", "1971-01-01").stderr
-    swapped = yakujo("audit", member.folder, "--from", "1970-01-05", "--to", "1970-01-03")
+    assert (
+        "no ledger block for those days"
+        in yakujo("ledger", "audit", member.folder, "--from", "1971-01-01").stderr
+    )
+    swapped = yakujo("ledger", "audit", member.folder, "--from", "1970-01-05", "--to", "1970-01-03")
     assert (swapped.returncode, "--from is after --to" in swapped.stderr) == (2, True)
 
 

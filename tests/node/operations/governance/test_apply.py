@@ -19,7 +19,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     init_without_markets(folder, "--port", str(free_ports(3)))
     with Daemon(folder) as daemon:
         daemon.drop("broker-files", folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", folder) and as_data("decisions", folder)["installed"])
+        until(
+            lambda: as_data("trade", "list", folder) and as_data("network", "decisions", folder)["installed"]
+        )
         yield folder
 
 
@@ -37,14 +39,14 @@ def write(path: Path, text: str) -> Path:
 def test_a_dry_run_lists_the_open_trade_of_a_fund_and_submits_nothing(node: Path, tmp_path: Path):
     file, history = (
         write(tmp_path / "a.toml", 'closed = [{ code = "F1" }]'),
-        as_data("members", node)["history"],
+        as_data("network", "members", node)["history"],
     )
-    assert "give --identity" in run("apply", file, node, code=2)
-    command = ("apply", file, node, "--identity", node / "institutions" / MANAGER, "--dry-run")
-    [trade], [touched] = as_data("trades", node), as_data(*command)["trades"]
+    assert "give --identity" in run("data", "apply", file, node, code=2)
+    command = ("data", "apply", file, node, "--identity", node / "institutions" / MANAGER, "--dry-run")
+    [trade], [touched] = as_data("trade", "list", node), as_data(*command)["trades"]
     assert touched["trade"] == trade["trade"]
     assert run(*command).startswith("- fund F1\nOpen trades affected at this node: 1\n")
-    assert as_data("members", node)["history"] == history
+    assert as_data("network", "members", node)["history"] == history
 
 
 def test_a_lists_columns_can_be_assigned(node: Path, tmp_path: Path):
@@ -59,11 +61,11 @@ def test_a_lists_columns_can_be_assigned(node: Path, tmp_path: Path):
 
 def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(node: Path, tmp_path: Path):
     identity, snapshot = node / "institutions" / BROKER, tmp_path / "snapshot.json"
-    run("apply", write(tmp_path / "bic.toml", 'bic = "NEWBJPJT"'), node, "--identity", identity)
+    run("data", "apply", write(tmp_path / "bic.toml", 'bic = "NEWBJPJT"'), node, "--identity", identity)
     sign = ("propose", "own-data", identity, write(tmp_path / "name.toml", 'name = "Renamed"'), "--network")
-    run("members", node, "--snapshot", snapshot)
+    run("network", "members", node, "--snapshot", snapshot)
     run(*sign, snapshot, "--output", tmp_path / "merged.json")
-    assert "-> Renamed" in run("submit", tmp_path / "merged.json", node)
+    assert "-> Renamed" in run("firm", "submit", tmp_path / "merged.json", node)
     run(
         *sign,
         shutil.copy(node / "network.toml", tmp_path),
@@ -73,8 +75,10 @@ def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(no
         tmp_path / "bare.json",
     )
     assert "or give --number" in run(*sign, tmp_path / "network.toml", code=2)
-    assert f"would remove {BROKER}: BIC NEWBJPJT" in run("submit", tmp_path / "bare.json", node, code=2)
-    assert "in force" in run("submit", tmp_path / "bare.json", node, "--replace")
+    assert f"would remove {BROKER}: BIC NEWBJPJT" in run(
+        "firm", "submit", tmp_path / "bare.json", node, code=2
+    )
+    assert "in force" in run("firm", "submit", tmp_path / "bare.json", node, "--replace")
     snapshot.write_text(snapshot.read_text().replace("NEWBJPJT", "ELSEJPJT"))
     assert "is damaged" in run(*sign, snapshot, "--output", tmp_path / "never.json", code=2)
 
@@ -82,10 +86,10 @@ def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(no
 def test_a_calendar_grows_year_by_year(node: Path, tmp_path: Path):
     days = '[calendar]\nname = "JPX"\nfirst = 2026-01-01\nlast = 2026-12-31\nclosed = [2026-11-23]'
     assert "affects no open trade" in run(
-        "apply", write(tmp_path / "o.toml", days.replace("JPX", "OSLO")), node
+        "data", "apply", write(tmp_path / "o.toml", days.replace("JPX", "OSLO")), node
     )
-    assert "Open trades affected" in run("apply", write(tmp_path / "a.toml", days), node)
-    extended = run("calendar", "extend", "JPX", node, "--to", "2027")
+    assert "Open trades affected" in run("data", "apply", write(tmp_path / "a.toml", days), node)
+    extended = run("data", "calendar", "extend", "JPX", node, "--to", "2027")
     assert "+ calendar JPX: holiday 2027-01-11" in extended
     assert "affects no open trade" in extended
     later = write(tmp_path / "b.toml", days.replace("2026", "2028"))
@@ -104,12 +108,12 @@ def test_one_side_ends_a_relationship_and_sees_the_open_trade(node: Path, tmp_pa
         "--output",
         file,
     )
-    shown = run("submit", file, node)
-    assert as_data("trades", node)[0]["trade"] in shown
+    shown = run("firm", "submit", file, node)
+    assert as_data("trade", "list", node)[0]["trade"] in shown
     assert "in force" in shown
     notice = "Example Asset Management has ended your relationship"
-    assert notice in str(as_data("today", node, "--institution", BROKER))
-    assert "has ended" not in str(as_data("today", node, "--institution", MANAGER))
+    assert notice in str(as_data("trade", "breaks", node, "--institution", BROKER))
+    assert "has ended" not in str(as_data("trade", "breaks", node, "--institution", MANAGER))
 
 
 def test_a_token_replaces_only_a_token(tmp_path: Path):
@@ -130,6 +134,6 @@ def test_a_calendar_does_not_overwrite_one_that_waits_in_the_outbox(tmp_path: Pa
     init_without_markets(folder, "--port", str(free_ports(3)))
     with Daemon(folder):
         pass
-    run("apply", write(tmp_path / "a.toml", days), folder, "--no-wait")
+    run("data", "apply", write(tmp_path / "a.toml", days), folder, "--no-wait")
     later = write(tmp_path / "b.toml", days.replace("2026", "2027"))
-    assert "another change of calendar OWN waits" in run("apply", later, folder, "--no-wait", code=2)
+    assert "another change of calendar OWN waits" in run("data", "apply", later, folder, "--no-wait", code=2)

@@ -26,8 +26,8 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     init_without_markets(folder, "--port", str(free_ports(3)))
     with Daemon(folder) as daemon:
         daemon.drop("broker-files", daemon.folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", daemon.folder))
-        until(lambda: as_data("decisions", daemon.folder)["installed"])
+        until(lambda: as_data("trade", "list", daemon.folder))
+        until(lambda: as_data("network", "decisions", daemon.folder)["installed"])
         yield daemon
 
 
@@ -47,7 +47,7 @@ def refused(*arguments: str | Path) -> str:
 
 def signing(node: Daemon, lei: str, output: Path) -> list[str | Path]:
     """The options of an institution's next statement."""
-    found = as_data("members", node.folder)["institutions"]
+    found = as_data("network", "members", node.folder)["institutions"]
     number = next(one["next_number"] for one in found if one["lei"] == lei)
     return ["--network", node.folder / "network.toml", "--number", str(number), "--output", output]
 
@@ -57,7 +57,7 @@ def identity(node: Daemon, lei: str) -> Path:
 
 
 def decided(node: Daemon) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = as_data("decisions", node.folder)["decisions"]
+    found: list[dict[str, Any]] = as_data("network", "decisions", node.folder)["decisions"]
     return found
 
 
@@ -69,11 +69,11 @@ def test_a_member_alone_decides_by_proposing(node: Daemon):
     both = refused("propose", "contract", "matching/2", node.folder, "--from", "1", "--notice", "1")
     assert "give either --from or --notice" in both
     assert "in force from there on" in run_ok("propose", "contract", "matching/2", node.folder)
-    found = as_data("decisions", node.folder)
+    found = as_data("network", "decisions", node.folder)
     *_, one = [one for one in found["decisions"] if one["kind"] == "activate_contract"]
     assert (one["state"], one["effective_from"]) == ("decided", one["said"][0]["position"] + 1)
     assert found["contracts"][-1]["contract"].startswith("matching/2:")
-    shown = run_ok("decisions", node.folder)
+    shown = run_ok("network", "decisions", node.folder)
     for part in (one["id"][:12], "sp1 at", "matching/2", "stop_contract needs at least 1/3: 1 of 1"):
         assert part in shown
 
@@ -94,7 +94,7 @@ def test_how_many_are_needed_is_proposed_too(node: Daemon):
     )
     assert "never be reached" in refused("propose", "quorum", "admit_member", node.folder, "--over", "1/1")
     run_ok("propose", "quorum", "admit_member", node.folder, "--least", "2/3")
-    assert as_data("decisions", node.folder)["quorums"]["admit_member"] == "at least 2/3: 1 of 1"
+    assert as_data("network", "decisions", node.folder)["quorums"]["admit_member"] == "at least 2/3: 1 of 1"
 
 
 def test_a_firm_gives_and_revokes_a_mandate(node: Daemon, tmp_path: Path):
@@ -102,8 +102,10 @@ def test_a_firm_gives_and_revokes_a_mandate(node: Daemon, tmp_path: Path):
     assert "--withdraw alone" in refused(*command, tmp_path / "none.json")
     for count, option in ((1, "--tolerance=USD=0.05"), (0, "--withdraw")):
         run_ok(*command, tmp_path / f"{count}.json", option)
-        assert "in force" in run_ok("submit", tmp_path / f"{count}.json", node.folder)
-        assert ["USD 0.05" in one for one in as_data("decisions", node.folder)["mandates"]] == [True] * count
+        assert "in force" in run_ok("firm", "submit", tmp_path / f"{count}.json", node.folder)
+        assert ["USD 0.05" in one for one in as_data("network", "decisions", node.folder)["mandates"]] == [
+            True
+        ] * count
 
 
 def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
@@ -118,16 +120,17 @@ def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
     run_ok("propose", "contract", "matching/3", node.folder)
     file, beside = tmp_path / "early.json", tmp_path / "early.document.json"
     run_ok("propose", "rules", identity(node, MANAGER), early, *signing(node, MANAGER, file))
-    assert "needs matching/4" in refused("submit", file, node.folder, "--document", beside)
+    assert "needs matching/4" in refused("firm", "submit", file, node.folder, "--document", beside)
     for name in ("first", "second"):
         file, beside = tmp_path / f"{name}.json", tmp_path / f"{name}.document.json"
         run_ok("propose", "rules", identity(node, MANAGER), document, *signing(node, MANAGER, file))
-        assert "give the document with --document" in refused("submit", file, node.folder)
-        assert "1 more vote" in run_ok("submit", file, node.folder, "--document", beside)
+        assert "give the document with --document" in refused("firm", "submit", file, node.folder)
+        assert "1 more vote" in run_ok("firm", "submit", file, node.folder, "--document", beside)
         [pending] = [one for one in decided(node) if one["state"] == "pending"]
         if name == "first":
             back = tmp_path / "back.json"
             run_ok(
+                "network",
                 "withdraw",
                 pending["id"][:8],
                 node.folder,
@@ -136,18 +139,18 @@ def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
                 "--output",
                 back,
             )
-            run_ok("submit", back, node.folder)
+            run_ok("firm", "submit", back, node.folder)
             assert [one for one in decided(node) if one["state"] == "pending"] == []
-    assert "is for its two firms to approve" in refused("approve", pending["id"][:8], node.folder)
-    assert "at least 4 digits" in refused("approve", "ab", node.folder)
+    assert "is for its two firms to approve" in refused("network", "approve", pending["id"][:8], node.folder)
+    assert "at least 4 digits" in refused("network", "approve", "ab", node.folder)
     read = tmp_path / "read.toml"
-    run_ok("document", pending["id"][:8], node.folder, "--output", read)
+    run_ok("firm", "document", pending["id"][:8], node.folder, "--output", read)
     assert yakujo("rules", "diff", document, read).returncode == 0
-    assert "provisional_after_seconds = 60" in run_ok("document", pending["id"][:8], node.folder)
+    assert "provisional_after_seconds = 60" in run_ok("firm", "document", pending["id"][:8], node.folder)
     approval = tmp_path / "approval.json"
     who = ("--identity", identity(node, BROKER), "--output", approval)
-    run_ok("approve", pending["id"][:8], node.folder, *who)
-    assert "in force" in run_ok("submit", approval, node.folder)
+    run_ok("network", "approve", pending["id"][:8], node.folder, *who)
+    assert "in force" in run_ok("firm", "submit", approval, node.folder)
     rules = [one for one in decided(node) if one["kind"] == "agree_rules"]
     assert [one["state"] for one in rules] == ["withdrawn", "decided"]
     assert {word["by"] for word in rules[1]["said"]} == {BROKER, MANAGER}
@@ -158,18 +161,25 @@ def proven(node: Daemon, decision: str, folder: Path) -> None:
     """Both words on a decision can be shown to an outsider, with the document that they are about."""
     proofs = folder / "proofs"
     until(
-        lambda: yakujo("prove", f"decision:{decision[:8]}", node.folder, "--output", proofs).returncode == 0
+        lambda: (
+            yakujo("ledger", "prove", f"decision:{decision[:8]}", node.folder, "--output", proofs).returncode
+            == 0
+        )
     )
     made = sorted(proofs.glob("*.tlog-proof"))
     assert len(made) == 2
     opened = folder / "opened.json"
-    run_ok("document", decision, node.folder, "--opening", opened)
+    run_ok("firm", "document", decision, node.folder, "--opening", opened)
     for proof in made:
-        shown = run_ok("verify", proof, "--network", node.folder / "network.toml", "--disclosure", opened)
+        shown = run_ok(
+            "ledger", "verify", proof, "--network", node.folder / "network.toml", "--disclosure", opened
+        )
         assert "provisional_after_seconds" in shown
     own = DocumentDisclosure.from_bytes(opened.read_bytes())
     opened.write_bytes(own.model_copy(update={"key": "ab" * 32}).to_bytes())
-    told = yakujo("verify", made[0], "--network", node.folder / "network.toml", "--disclosure", opened)
+    told = yakujo(
+        "ledger", "verify", made[0], "--network", node.folder / "network.toml", "--disclosure", opened
+    )
     assert (told.returncode, "not the one that the proven act names" in told.stdout) == (1, True)
 
 
@@ -188,29 +198,29 @@ def test_master_data_and_corrections(node: Daemon, tmp_path: Path):
     funds.write_text('[[funds]]\naccount = { code = "NEW-1" }\n')
     statement = tmp_path / "funds.json"
     run_ok("propose", "own-data", identity(node, MANAGER), funds, *signing(node, MANAGER, statement))
-    assert "NEW-1: entry" in run_ok("submit", statement, node.folder)
+    assert "NEW-1: entry" in run_ok("firm", "submit", statement, node.folder)
     letter.write_text("It was 2,000, not 1,000.")
-    [trade] = as_data("trades", node.folder)
+    [trade] = as_data("trade", "list", node.folder)
     position = trade["opened"]
     file, beside = tmp_path / "correction.json", tmp_path / "correction.document.json"
     sides = ("--broker", BROKER, "--investor", MANAGER, "--position", str(position))
     run_ok("propose", "correction", identity(node, BROKER), letter, *sides, *signing(node, BROKER, file))
-    run_ok("submit", file, node.folder, "--document", beside)
+    run_ok("firm", "submit", file, node.folder, "--document", beside)
     [pending] = [one for one in decided(node) if one["state"] == "pending"]
-    assert run_ok("document", pending["id"], node.folder) == letter.read_text()
+    assert run_ok("firm", "document", pending["id"], node.folder) == letter.read_text()
     approval = tmp_path / "approval.json"
     who = ("--identity", identity(node, MANAGER), "--output", approval)
-    run_ok("approve", pending["id"], node.folder, *who)
-    run_ok("submit", approval, node.folder)
-    assert f"correct entry {position}" in run_ok("trace", trade["trade"], node.folder)
+    run_ok("network", "approve", pending["id"], node.folder, *who)
+    run_ok("firm", "submit", approval, node.folder)
+    assert f"correct entry {position}" in run_ok("trade", "history", trade["trade"], node.folder)
     opened = tmp_path / "opened.json"
-    run_ok("document", pending["id"], node.folder, "--opening", opened)
+    run_ok("firm", "document", pending["id"], node.folder, "--opening", opened)
     network = load_network(node.folder / "network.toml").id
     assert (
         DocumentDisclosure.from_bytes(opened.read_bytes()).document(network).id.hex() == pending["document"]
     )
     [listed] = [one for one in decided(node) if one["act"] == "list JP3496400007"]
-    assert "is a public vote" in refused("document", listed["id"], node.folder)
+    assert "is a public vote" in refused("firm", "document", listed["id"], node.folder)
     months = tmp_path / "calendar.toml"
     days = "first = 2026-12-01\nlast = 2026-12-31\nclosed = [2026-12-02]\n"
     months.write_text(f'[calendar]\nname = "JPX"\n{days}')
@@ -231,8 +241,10 @@ def test_a_list_longer_than_an_entry_of_the_ledger_is_submitted_at_once(node: Da
     funds.write_text("account\n" + "".join(f"MANY-{number}\n" for number in range(400)))
     signed = signing(node, MANAGER, statements)
     assert "the list needs" in run_ok("propose", "own-data", identity(node, MANAGER), funds, *signed)
-    assert ", in force from there on" in run_ok("submit", statements, node.folder)
-    told = " ".join(one["act"] for one in as_data("members", node.folder)["history"] if one["in_effect"])
+    assert ", in force from there on" in run_ok("firm", "submit", statements, node.folder)
+    told = " ".join(
+        one["act"] for one in as_data("network", "members", node.folder)["history"] if one["in_effect"]
+    )
     assert all(one in told for one in isins)
     assert "MANY-0," in told
     assert "MANY-399" in told
@@ -247,4 +259,6 @@ def test_a_market_is_adopted_by_its_files(node: Daemon):
     assert "markets need matching/4: vote on it" in refused(*london)
     run_ok("propose", "contract", "matching/4", node.folder)
     assert "market London for trades of GB" in run_ok(*london)
-    assert "reminded at 18:00, 23:59 by the clock of Europe/London;" in run_ok("decisions", node.folder)
+    assert "reminded at 18:00, 23:59 by the clock of Europe/London;" in run_ok(
+        "network", "decisions", node.folder
+    )

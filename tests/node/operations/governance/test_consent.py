@@ -78,7 +78,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     folder = tmp_path_factory.mktemp("consenting") / "node"
     run("init", folder, "--port", str(free_ports(3)))
     with Daemon(folder) as daemon:
-        until(lambda: as_data("decisions", folder)["installed"])
+        until(lambda: as_data("network", "decisions", folder)["installed"])
         yield daemon
 
 
@@ -89,7 +89,7 @@ def run(*arguments: str | Path, code: int = 0) -> str:
 
 
 def test_the_rules_of_a_new_admission_wait_for_both_signatures(node: Daemon, tmp_path: Path):
-    run("identity", tmp_path / "new", "--institution", NEW)
+    run("firm", "identity", tmp_path / "new", "--institution", NEW)
     (tmp_path / "admit.toml").write_text(
         f'[institution]\n{(tmp_path / "new/identity.toml").read_text()}name = "New"\nrole = "broker"\n'
         f'[[relationships]]\nbroker = "{NEW}"\ninvestor = "{MANAGER}"\n'
@@ -102,8 +102,11 @@ def test_the_rules_of_a_new_admission_wait_for_both_signatures(node: Daemon, tmp
     assert load_rules(draft).rules == LENIENT
     signing = ("--network", node.folder / "network.toml", "--number", "1", "--output", first)
     run("propose", "rules", tmp_path / "new", draft, *signing)
-    proposal = as_data("submit", first, node.folder, "--document", tmp_path / "1.document.json")["proposal"]
+    proposal = as_data("firm", "submit", first, node.folder, "--document", tmp_path / "1.document.json")[
+        "proposal"
+    ]
     run(
+        "network",
         "approve",
         proposal,
         node.folder,
@@ -112,7 +115,7 @@ def test_the_rules_of_a_new_admission_wait_for_both_signatures(node: Daemon, tmp
         "--output",
         second,
     )
-    assert "in force" in run("submit", second, node.folder)
+    assert "in force" in run("firm", "submit", second, node.folder)
 
 
 def test_an_older_members_admission_gets_no_vote_and_is_named_if_it_passes(node: Daemon, tmp_path: Path):
@@ -123,7 +126,14 @@ def test_an_older_members_admission_gets_no_vote_and_is_named_if_it_passes(node:
     findings = as_data("status", node.folder)["coded_findings"]
     [finding] = [one for one in findings if one["code"] == "finding_unsigned_rules"]
     assert OLD in finding["text"]
-    run("document", finding["parameters"]["proposal"], node.folder, "--output", tmp_path / "rules.toml")
+    run(
+        "firm",
+        "document",
+        finding["parameters"]["proposal"],
+        node.folder,
+        "--output",
+        tmp_path / "rules.toml",
+    )
     assert load_rules(tmp_path / "rules.toml").rules == LENIENT
 
 
@@ -137,13 +147,13 @@ def with_dollars(node: Daemon) -> Daemon:
         fields += [("737", str(int(value) // 150)), ("736", "USD")] if tag == "154" else []
     (node.folder / "dollars.fix").write_bytes(fix(*fields))
     node.drop("broker-files", node.folder / "dollars.fix")
-    until(lambda: as_data("trades", node.folder))
+    until(lambda: as_data("trade", "list", node.folder))
     return node
 
 
 def test_a_return_to_a_version_that_ignores_an_open_trades_amount_is_refused(with_dollars: Daemon):
     folder = with_dollars.folder
-    [trade] = as_data("trades", folder)
+    [trade] = as_data("trade", "list", folder)
     text = run("propose", "contract", "matching/4", folder, code=2)
     assert "matching/4 does not compare the settlement amount" in text
     assert trade["broker_references"][0] in text

@@ -178,7 +178,7 @@ async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
             recipients = ["desk@sp1.example", "nobody@sp1.example"]
             """)
         async with web_server(port) as heard:
-            done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
+            done = await asyncio.to_thread(yakujo, "node", "test-alarm", tmp_path)
             assert (done.returncode, done.stderr) == (0, "")
             assert "webhook: taken: 200 OK understood\n" in done.stdout
             assert (
@@ -188,12 +188,12 @@ async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
             assert heard.tokens == {"Bearer a-secret"}
             assert "a-secret" not in done.stdout + json.dumps(heard.notices)
             heard.status = 302
-            done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path, "--json")
+            done = await asyncio.to_thread(yakujo, "node", "test-alarm", tmp_path, "--json")
             assert done.returncode == 1
             [webhook, _] = json.loads(done.stdout)
             assert webhook["answer"] == "the webhook answered: 302 Found understood"
     (tmp_path / "node.toml").write_text(f'sp = "sp1"\n[ledger]\n{ledger}')
-    done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
+    done = await asyncio.to_thread(yakujo, "node", "test-alarm", tmp_path)
     assert done.returncode == 2
     assert "has no alarm recipients" in done.stderr
 

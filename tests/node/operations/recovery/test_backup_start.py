@@ -255,6 +255,6 @@ def test_an_earlier_releases_backup_restores_by_a_full_replay(archive: Path, tmp
     vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
     written = yakujo("backup", "restore", tmp_path / "vault", back, "--key", reader)
     assert written.returncode == 0, written.stdout + written.stderr
-    done = json.loads(yakujo("restore", back, "--no-catch-up", "--json").stdout)
+    done = json.loads(yakujo("node", "replace-store", back, "--no-catch-up", "--json").stdout)
     assert (done["backup_sequence"], done["backup_not_used"]) == (None, "an earlier release created it")
     assert done["salvaged"]["tables"][0]["kept"] == messages > 0

@@ -337,11 +337,11 @@ def test_the_command_imports_and_a_backup_restores(tmp_path):
     run = partial(CliRunner().invoke, put_together(), catch_exceptions=False)
     run(["init", str(folder)])
     (tmp_path / "list.csv").write_text(VENDOR)
-    assert "5 added" in run(["securities", "import", str(tmp_path / "list.csv"), str(folder)]).output
+    assert "5 added" in run(["data", "securities", "import", str(tmp_path / "list.csv"), str(folder)]).output
     close_store(open_store(store := folder / "data" / STORE_FILE), store)
     take_backup(load_settings(folder / "node.toml"), folder, vault, key.public)
     restore_backup(Vault(vault, decrypt_vault_key(read_vault_header(vault), key.private)), None, restored)
-    listed = json.loads(run(["securities", str(restored), "--search", "msft", "--json"]).output)
+    listed = json.loads(run(["data", "securities", str(restored), "--search", "msft", "--json"]).output)
     assert [one["name"] for one in listed["securities"]] == ["Microsoft"]
 
 

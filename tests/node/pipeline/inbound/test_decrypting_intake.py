@@ -303,7 +303,7 @@ def test_check_names_the_keys_or_the_fault(node: OpenPgpNode, peer: GpgPeer):
 
 async def test_a_shadow_reads_encrypted_and_decrypted_copies(node: OpenPgpNode, peer: GpgPeer):
     shadow = node.folder.with_name("shadow")
-    made = yakujo("shadow", "init", shadow, "--of", node.folder, "--client", CLIENT)
+    made = yakujo("node", "shadow", "init", shadow, "--of", node.folder, "--client", CLIENT)
     assert made.returncode == 0, made.stderr
     (shadow / "copies" / CLIENT / "sent" / "a.csv.pgp").write_bytes(peer.protect(SAMPLE))
     (shadow / "copies" / CLIENT / "sent" / "b.csv").write_bytes(many_trades(1))

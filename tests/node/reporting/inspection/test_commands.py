@@ -92,44 +92,50 @@ def test_no_part_of_a_node_leaves_its_memory_on_the_disk(node: Daemon):
 
 
 def test_trades_are_listed_and_chosen(node: Daemon):
-    [row] = as_data("trades", node.folder, "--status", "MAGR")
+    [row] = as_data("trade", "list", node.folder, "--status", "MAGR")
     assert (row["status"], row["funds_matched"], row["funds_total"]) == ("MAGR", 2, 2)
     assert (row["quantity"], row["price"], row["japan_code"]) == ("30000", "2845.5", "7203")
     assert (row["broker_references"], row["investor_references"]) == (["B20261120-1"], [TRADE])
     for chosen in (["--reference", TRADE], ["--status", "magr"], ["--reference", row["trade"]]):
-        assert [r["trade"] for r in as_data("trades", node.folder, *chosen)] == [row["trade"]]
-    assert as_data("trades", node.folder, "--status", "MISM") == []
-    assert row["trade"] in yakujo("trades", node.folder).stdout
+        assert [r["trade"] for r in as_data("trade", "list", node.folder, *chosen)] == [row["trade"]]
+    assert as_data("trade", "list", node.folder, "--status", "MISM") == []
+    assert row["trade"] in yakujo("trade", "list", node.folder).stdout
 
 
 def test_today_and_why_say_how_it_stands_for_each_side(node: Daemon):
     """The trial's node serves both."""
-    days = as_data("today", node.folder)
+    days = as_data("trade", "breaks", node.folder)
     assert [(day["trades"], day["agreed"], day["open"]) for day in days] == [(1, 1, 0)] * 2
-    assert "The only trade is agreed." in yakujo("today", node.folder).stdout
-    [one] = as_data("today", node.folder, "--institution", days[0]["institution_lei"])
+    assert "The only trade is agreed." in yakujo("trade", "breaks", node.folder).stdout
+    [one] = as_data("trade", "breaks", node.folder, "--institution", days[0]["institution_lei"])
     assert one["institution"] == days[0]["institution"]
-    told = yakujo("why", TRADE, node.folder).stdout
+    told = yakujo("trade", "explain", TRADE, node.folder).stdout
     assert "Both sides agree." in told
     assert max(map(len, told.splitlines())) <= 80
-    for wrong in (("why", "nothing", node.folder), ("today", node.folder, "--institution", "nobody")):
+    for wrong in (
+        ("trade", "explain", "nothing", node.folder),
+        ("trade", "breaks", node.folder, "--institution", "nobody"),
+    ):
         assert yakujo(*wrong).returncode == 2
 
 
 def test_a_reference_in_other_letters_or_a_part_leads_to_the_whole(node: Daemon):
     for typed in (TRADE.lower(), TRADE[:-2], TRADE.replace("A", "Ａ")):
-        done = yakujo("why", typed, node.folder)
+        done = yakujo("trade", "explain", typed, node.folder)
         assert (done.returncode, f"did you mean {TRADE}?" in done.stderr) == (2, True), done.stderr
 
 
 def test_a_day_without_trades_is_over_or_yet_to_come(node: Daemon):
-    assert "There were no trades on this day." in yakujo("today", node.folder, "--day", "2020-01-06").stdout
-    assert "There are no trades yet." in yakujo("today", node.folder, "--day", "2099-01-05").stdout
+    assert (
+        "There were no trades on this day."
+        in yakujo("trade", "breaks", node.folder, "--day", "2020-01-06").stdout
+    )
+    assert "There are no trades yet." in yakujo("trade", "breaks", node.folder, "--day", "2099-01-05").stdout
 
 
 def test_trace_shows_the_whole_way_of_a_trade(node: Daemon):
     """Raw message, canonical form, position, contract, result and native answers, of both sides."""
-    found = as_data("trace", TRADE, node.folder)
+    found = as_data("trade", "history", TRADE, node.folder)
     broker, investor = found["messages"]
     assert [m["kind"] for m in broker["canonical"]["messages"]] == ["execution_notice", "confirmation"]
     assert "|35=AS|" in broker["arrivals"][0]["text"]
@@ -142,38 +148,38 @@ def test_trace_shows_the_whole_way_of_a_trade(node: Daemon):
     assert {d["status"] for d in broker["deliveries"]} >= {"received", "matched", "confirmation"}
     assert all(d["delivered"] for m in found["messages"] for d in m["deliveries"])
     assert [r["status"] for r in found["results"]][-1] == "MAGR"
-    shown = yakujo("trace", TRADE, node.folder, "--full").stdout
+    shown = yakujo("trade", "history", TRADE, node.folder, "--full").stdout
     for part in ("|35=AS|", "取引参照番号", "at position ", NEWEST, "MAGR", "F2: 10,000"):
         assert part in shown
 
 
 def test_a_trade_has_many_names(node: Daemon):
-    found = as_data("trace", TRADE, node.folder)["messages"]
+    found = as_data("trade", "history", TRADE, node.folder)["messages"]
     assert len(found) == 2
     for name in ("B20261120-1", f"position:{found[0]['place']['position']}", "raw:1"):
-        assert as_data("trace", name, node.folder)["messages"] == found
+        assert as_data("trade", "history", name, node.folder)["messages"] == found
 
 
 def test_a_trade_is_found_by_its_id_and_by_a_delivery(node: Daemon):
-    found = as_data("trace", TRADE, node.folder)
-    by_trade = as_data("trace", found["trades"][0]["trade"], node.folder)
-    by_delivery = as_data("trace", found["messages"][0]["deliveries"][0]["id"], node.folder)
+    found = as_data("trade", "history", TRADE, node.folder)
+    by_trade = as_data("trade", "history", found["trades"][0]["trade"], node.folder)
+    by_delivery = as_data("trade", "history", found["messages"][0]["deliveries"][0]["id"], node.folder)
     assert by_trade["messages"] == by_delivery["messages"] == found["messages"]
 
 
 def test_trace_shows_a_rejected_message(node: Daemon):
     """The message never reached the ledger, but its raw bytes and its rejection are kept."""
-    found = as_data("trace", "A20261120-2", node.folder)
+    found = as_data("trade", "history", "A20261120-2", node.folder)
     [refused] = found["messages"]
     assert (found["trades"], refused["place"], refused["canonical"]) == ([], None, None)
     assert "2,84x" in refused["arrivals"][0]["text"]
     [refusal] = refused["deliveries"]
     assert (refusal["kind"], "消費税" in refusal["text"]) == ("refusal", True)
-    assert "not on the ledger" in yakujo("trace", "A20261120-2", node.folder).stdout
+    assert "not on the ledger" in yakujo("trade", "history", "A20261120-2", node.folder).stdout
 
 
 def test_trace_saves_whole_bytes(node: Daemon, tmp_path: Path):
-    assert yakujo("trace", TRADE, node.folder, "--save", tmp_path).returncode == 0
+    assert yakujo("trade", "history", TRADE, node.folder, "--save", tmp_path).returncode == 0
     saved = {path.read_bytes() for path in tmp_path.iterdir()}
     assert (node.folder / "samples" / "report.fix").read_bytes() in saved
     delivered = [raw for raw in files(node.folder, "manager-cp932", "out") if TRADE.encode() in raw]
@@ -187,20 +193,20 @@ def test_a_refusal_names_line_column_value_and_rule(node: Daemon):
     assert ("3", "消費税", "2,84x") in {(row["行"], row["項目"], row["値"]) for row in rows}
 
 
-@pytest.mark.parametrize("command", ["trace", "prove"])
+@pytest.mark.parametrize("command", ["trade history", "ledger prove"])
 @pytest.mark.parametrize(
     "name",
     ["nothing", f"position:{2**70}", f"position:{'1' * 5_000}", "position:\u00b2", f"raw:{2**70}", "R\udcff"],
 )
 def test_an_unknown_reference_is_reported_in_one_sentence(node: Daemon, command: str, name: str):
     """This holds for any input, even one that is not valid text."""
-    done = yakujo(command, name, node.folder)
+    done = yakujo(*command.split(), name, node.folder)
     assert (done.returncode, done.stdout, done.stderr.count("\n")) == (2, "", 1), done.stderr
     assert "nothing here has the reference or id" in done.stderr
 
 
 def test_no_trade_has_what_is_no_text(node: Daemon):
-    assert as_data("trades", node.folder, "--reference", "R\udcff") == []
+    assert as_data("trade", "list", node.folder, "--reference", "R\udcff") == []
 
 
 def test_a_cancelled_trade_can_still_be_looked_up(node: Daemon, tmp_path: Path):
@@ -212,10 +218,10 @@ def test_a_cancelled_trade_can_still_be_looked_up(node: Daemon, tmp_path: Path):
     for name, raw in (("9.fix", report), ("9x.fix", cancellation)):
         (tmp_path / name).write_bytes(framed_anew(raw))
         node.drop("broker-files", tmp_path / name)
-    until(lambda: as_data("trades", node.folder, "--status", "CANC"))
-    [row] = as_data("trades", node.folder, "--status", "CANC")
+    until(lambda: as_data("trade", "list", node.folder, "--status", "CANC"))
+    [row] = as_data("trade", "list", node.folder, "--status", "CANC")
     for name in ("B20261120-9", "B20261120-9X", row["trade"]):
-        found = as_data("trace", name, node.folder)
+        found = as_data("trade", "history", name, node.folder)
         assert [t["status"] for t in found["trades"]] == ["CANC"]
         assert "cancelled" in {d["status"] for m in found["messages"] for d in m["deliveries"]}
 
@@ -228,12 +234,15 @@ def framed_anew(raw: bytes) -> bytes:
 
 def test_rejections_are_listed_with_the_clients_answer(node: Daemon):
     """By the name of the file, the client and the reference; the log names the rules, and no contents."""
-    [found] = as_data("refused", node.folder, "--find", "refused.csv")
+    [found] = as_data("client", "rejections", node.folder, "--find", "refused.csv")
     assert (found["client"], found["reference"]) == ("manager-cp932", "A20261120-2")
     assert {problem["rule"] for problem in found["problems"]} == {"malformed", "unknown_instrument"}
     assert "2,84x" in found["text"]
-    assert as_data("refused", node.folder, "--client", "broker-files", "--find", "A20261120-2") == []
-    nobody = yakujo("refused", node.folder / "node.toml", "--client", "nobody")
+    assert (
+        as_data("client", "rejections", node.folder, "--client", "broker-files", "--find", "A20261120-2")
+        == []
+    )
+    nobody = yakujo("client", "rejections", node.folder / "node.toml", "--client", "nobody")
     assert (nobody.returncode, "its clients are broker-files, manager-cp932" in nobody.stderr) == (2, True)
     [event] = [line for line in node.logged().splitlines() if "message_rejected" in line]
     assert "unknown_instrument" in event
@@ -246,9 +255,9 @@ def test_answers_are_delivered_again(node: Daemon):
     lost = {path.name: path.read_bytes() for path in out.iterdir()}
     for name in lost:
         (out / name).unlink()
-    assert yakujo("resend", "manager-cp932", node.folder).returncode == 0
+    assert yakujo("client", "resend", "manager-cp932", node.folder).returncode == 0
     until(lambda: {path.name: path.read_bytes() for path in out.iterdir()} == lost)
-    done = yakujo("resend", "nobody", node.folder)
+    done = yakujo("client", "resend", "nobody", node.folder)
     assert (done.returncode, "this node serves broker-files, manager-cp932" in done.stderr) == (1, True)
 
 
@@ -266,7 +275,7 @@ def test_a_running_node_is_backed_up_and_comes_back(node: Daemon, tmp_path: Path
     restored = as_data("backup", "restore", vault, back, "--key", reader)
     assert (restored["findings"], restored["sequence"]) == ([], again["sequence"])
     assert "run `yakujo node recover` before `yakujo run`" in as_data("status", back)["findings"][0]
-    assert as_data("trades", back) == as_data("trades", node.folder)
+    assert as_data("trade", "list", back) == as_data("trade", "list", node.folder)
     assert (back / "node.toml").read_bytes() == (node.folder / "node.toml").read_bytes()
     assert as_data("backup", "take", vault, back)["new_bytes"] < first["new_bytes"]
     refused = yakujo("backup", "restore", vault, back, "--key", reader)
@@ -284,7 +293,11 @@ def test_status_reports_settings_that_the_node_has_not_read(node: Daemon):
     assert found["findings"][0].startswith(f"{file}: ")
     assert "do you mean in_folder?" in found["findings"][0]
     assert "keeps running with its last valid settings" in found["findings"][1]
-    assert yakujo("trades", node.folder).returncode == yakujo("trace", TRADE, node.folder).returncode == 0
+    assert (
+        yakujo("trade", "list", node.folder).returncode
+        == yakujo("trade", "history", TRADE, node.folder).returncode
+        == 0
+    )
     file.write_text(f"{right}# another line\n")
     assert any("broker-files.toml" in finding for finding in as_data("status", node.folder)["findings"])
     assert yakujo("reload", node.folder).returncode == 0

@@ -25,9 +25,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     assert made.returncode == 0, made.stderr
     with Daemon(folder) as daemon:
         daemon.drop("broker-files", folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", folder))
+        until(lambda: as_data("trade", "list", folder))
         daemon.drop("manager-cp932", folder / "samples" / "allocations.csv")
-        until(lambda: [row["status"] for row in as_data("trades", folder)] == ["MAGR"])
+        until(lambda: [row["status"] for row in as_data("trade", "list", folder)] == ["MAGR"])
         yield daemon
 
 
@@ -37,43 +37,43 @@ def lei_of(node: Daemon) -> str:
 
 
 def test_stats_counts_the_listed_trades(node: Daemon):
-    found = as_data("stats", node.folder)
+    found = as_data("trade", "stats", node.folder)
     assert found["total"]["trades"] == found["total"]["agreed_exactly"] == 1
     assert found["total"]["funds"] == found["total"]["funds_matched"] == 2
     assert [day["trade_date"] for day in found["days"]] == ["2026-11-20"]
     assert found["verification"] is None
-    shown = yakujo("stats", node.folder)
+    shown = yakujo("trade", "stats", node.folder)
     assert shown.returncode == 0, shown.stderr
     for part in (found["network_id"], found["contracts"][0], "2026-11-20", "Asia/Tokyo", "16:00:00"):
         assert part in shown.stdout
 
 
 def test_touches_are_local_and_so_outside_a_position_and_a_replay(node: Daemon):
-    [own] = as_data("stats", node.folder, "--institution", lei_of(node))["touches"]
+    [own] = as_data("trade", "stats", node.folder, "--institution", lei_of(node))["touches"]
     assert (own["trades"], own["straight_through"], own["causes"]) == (1, 1, [])
-    assert "100.00%" in yakujo("stats", node.folder).stdout.partition("Touches")[2]
+    assert "100.00%" in yakujo("trade", "stats", node.folder).stdout.partition("Touches")[2]
     for options in (("--at", "4"), ("--verify",)):
-        assert "touches" not in as_data("stats", node.folder, *options)
+        assert "touches" not in as_data("trade", "stats", node.folder, *options)
 
 
 def test_a_replay_gives_the_same(node: Daemon):
     until(lambda: as_data("status", node.folder)["outbox"] == 0)
-    done = yakujo("stats", node.folder, "--verify")
+    done = yakujo("trade", "stats", node.folder, "--verify")
     assert (done.returncode, "matching replayed: the stored outcomes give the same" in done.stdout) == (
         0,
         True,
     ), done.stdout + done.stderr
-    assert as_data("stats", node.folder, "--verify")["verification"]["same"] is True
+    assert as_data("trade", "stats", node.folder, "--verify")["verification"]["same"] is True
 
 
 def test_institutions_of_this_provider_alone(node: Daemon):
     """A scorecard for its own, one sentence for another's, also where that is no LEI."""
     lei = lei_of(node)
-    [card] = as_data("stats", node.folder, "--institution", lei)["cards"]
+    [card] = as_data("trade", "stats", node.folder, "--institution", lei)["cards"]
     assert (card["trades"], card["agreed"]) == (1, 1)
-    assert "answers in" in yakujo("stats", node.folder, "--institution", lei).stdout
+    assert "answers in" in yakujo("trade", "stats", node.folder, "--institution", lei).stdout
     for other in ("529900T8BM49AURSDO55", "nobody"):
-        done = yakujo("stats", node.folder, "--institution", other)
+        done = yakujo("trade", "stats", node.folder, "--institution", other)
         assert (done.returncode, done.stdout, done.stderr.count("\n")) == (2, "", 1)
         assert f"does not act for {other}" in done.stderr
 
@@ -82,16 +82,16 @@ def test_every_word_is_whole_in_a_window_of_80_columns(monkeypatch: pytest.Monke
     """Columns for which there is no room stand below."""
     narrow = FittedConsole(file=StringIO(), width=80, force_terminal=True, color_system=None)
     monkeypatch.setattr(stats_command, "make_console", lambda: narrow)
-    assert yakujo("stats", node.folder, "--institution", lei_of(node)).returncode == 0
+    assert yakujo("trade", "stats", node.folder, "--institution", lei_of(node)).returncode == 0
     words = narrow.file.getvalue().split()
     assert {"2026-11-20", "tolerance", "calculated", "cancelled", "cancellations", "median"} <= set(words)
 
 
 def test_arguments_that_cannot_be(node: Daemon):
-    done = yakujo("stats", node.folder, "--at", "999999")
+    done = yakujo("trade", "stats", node.folder, "--at", "999999")
     assert (done.returncode, "last ledger entry is number" in done.stderr) == (2, True)
     for wrong in (("--at", "-1"), ("--by", "noon")):
-        assert yakujo("stats", node.folder, *wrong).returncode == 2
+        assert yakujo("trade", "stats", node.folder, *wrong).returncode == 2
 
 
 def test_the_page_shows_what_can_be_typed(node: Daemon, tmp_path: Path):
@@ -115,5 +115,5 @@ def test_the_page_shows_what_can_be_typed(node: Daemon, tmp_path: Path):
 def test_the_page_explains_every_figure(node: Daemon):
     """No figure without a word on what it counts."""
     page = PAGE.read_text(encoding="utf-8")
-    for name in as_data("stats", node.folder)["total"]:
+    for name in as_data("trade", "stats", node.folder)["total"]:
         assert f"`{name}`" in page, name

@@ -37,11 +37,11 @@ def takes_over(folder: Path) -> dict[str, RosterEntry]:
 
 def test_a_trial_signs_in_by_an_address(folder: Path):
     """The address alone stands on standard output, for scripts."""
-    not_running = yakujo("page", "trial", folder)
+    not_running = yakujo("user", "trial", folder)
     assert (not_running.returncode, "yakujo run" in not_running.stderr) == (2, True)
     takes_over(folder)
     with lock_data_folder(folder / "data"):
-        printed = yakujo("page", "trial", folder).stdout.strip()
+        printed = yakujo("user", "trial", folder).stdout.strip()
     port = load_settings(folder / "node.toml").page.port
     origin, _, secret = printed.partition(f"{SIGN_IN_PATH}/")
     assert origin == f"http://127.0.0.1:{port}"
@@ -50,24 +50,24 @@ def test_a_trial_signs_in_by_an_address(folder: Path):
 
 def test_a_person_is_added_invited_and_given_a_password(folder: Path, monkeypatch: pytest.MonkeyPatch):
     own = ("--full-name", "Hanako Tanaka", "--institution", MANAGER)
-    assert yakujo("page", "add", "tanaka", folder, *own).returncode == 0
+    assert yakujo("user", "add", "tanaka", folder, *own).returncode == 0
     with lock_data_folder(folder / "data"):
-        early = yakujo("page", "invite", "tanaka", folder)
+        early = yakujo("user", "invite", "tanaka", folder)
         assert (early.returncode, "yakujo reload" in early.stderr) == (2, True)
-        assert "after `yakujo reload`" in yakujo("page", "people", folder).stdout
+        assert "after `yakujo reload`" in yakujo("user", "list", folder).stdout
         assert takes_over(folder)["tanaka"].person.rights.institution == MANAGER
-        assert SIGN_IN_PATH in yakujo("page", "invite", "tanaka", folder).stdout
+        assert SIGN_IN_PATH in yakujo("user", "invite", "tanaka", folder).stdout
     file = folder / "people" / "tanaka.toml"
     file.write_text(f"# from the second floor\n{file.read_text()}")
     monkeypatch.setattr("node.cli.page.DEFAULT_COST", ScryptCost(ln=4, r=1, p=1))
     for password in ("the first one", "the second one"):
         monkeypatch.setattr("typer.prompt", lambda *_, text=password, **__: text)
-        assert yakujo("page", "password", "tanaka", folder).returncode == 0
+        assert yakujo("user", "password", "tanaka", folder).returncode == 0
         assert verify_password(password, takes_over(folder)["tanaka"].password)
     assert file.read_text().startswith("# from the second floor\n")
     assert file.stat().st_mode & 0o077 == 0
     monkeypatch.setattr("typer.prompt", lambda *_, **__: "short")
-    assert "12 to 256 characters" in yakujo("page", "password", "tanaka", folder).stderr
+    assert "12 to 256 characters" in yakujo("user", "password", "tanaka", folder).stderr
 
 
 def test_a_user_is_not_added_outside_a_node(tmp_path: Path):
@@ -82,7 +82,7 @@ def test_the_first_user_of_a_node_without_a_page_is_advised_to_set_one_up(folder
     whole = settings.read_text()
     settings.write_text(re.sub(r"(?ms)^\[page\]$.*?(?=^\[|\Z)", "", whole))
     try:
-        told = yakujo("page", "add", "ito", folder, "--full-name", "I", "--institution", MANAGER).stdout
+        told = yakujo("user", "add", "ito", folder, "--full-name", "I", "--institution", MANAGER).stdout
         assert "add [page] with a port" in told.splitlines()[1]
         assert "user invite ito" in told.splitlines()[2]
     finally:
@@ -101,7 +101,7 @@ def test_the_first_user_of_a_node_without_a_page_is_advised_to_set_one_up(folder
 )
 def test_an_invalid_user_leaves_no_file(folder: Path, name: str, options: tuple[str, ...], told: str):
     before = sorted(folder.rglob("*.toml"))
-    ended = yakujo("page", "add", name, folder, "--full-name", "S", *options)
+    ended = yakujo("user", "add", name, folder, "--full-name", "S", *options)
     assert (ended.returncode, told in ended.stderr) == (2, True)
     assert sorted(folder.rglob("*.toml")) == before
 
