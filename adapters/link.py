@@ -452,7 +452,7 @@ class LinkSettings(BaseModel):
 
     @property
     def exposure_warning(self) -> str:
-        """A warning, with its remedy, if strangers could impersonate the client; else empty."""
+        """The problem and its remedy if strangers could impersonate the client, which no node then serves."""
         return ""
 
     @property

@@ -51,8 +51,8 @@ from node.daemon.startup import (
     LedgerAttachment,
     attach_ledger,
     check_contracts,
+    check_links,
     check_member,
-    check_standby_links,
 )
 from node.daemon.startup_replay import StartupReplay
 from node.daemon.takeover_hooks import record_handlers
@@ -69,7 +69,6 @@ from node.operations.monitoring.telemetry import build_exporter, send_metrics
 from node.operations.recovery.generation import load_current_generation
 from node.operations.recovery.quarantine_steps import apply_quarantine, follow_quarantine
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.exposed_clients import record_exposed_clients
 from node.pipeline.clients.keyrings import ClientKeyrings
 from node.pipeline.clients.links import build_links
 from node.pipeline.clients.message_parser import MessageParser, make_parser_factory
@@ -165,12 +164,11 @@ def _check_settings(settings: NodeSettings, network: Network, ring: KeyRing) -> 
     """Raise SettingsError if the node must not run with these keys, matching versions or links."""
     check_member(settings, network, ring.keys)
     check_contracts()
-    check_standby_links(settings)
+    check_links(settings)
 
 
 async def _check_store(store: Store, settings: NodeSettings, network: Network) -> bool:
     """Check a newly opened store, and return whether it is empty. Raises NetworkError."""
-    await store.write(lambda connection: record_exposed_clients(connection, settings.clients))
     await store.write(partial(save_choices, choices=settings.unapproved_details))
     await store.write(lambda connection: check_network(connection, network))
     await store.write(partial(save_archive_folder, settings=settings))  # before any trade is read

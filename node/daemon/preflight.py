@@ -69,7 +69,6 @@ from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.operations.upgrade.trial_report import ClientCoverage
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.exposed_clients import read_exposed_clients
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 from node.pipeline.clients.settings_files import paths_named_in
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
@@ -392,10 +391,9 @@ def _routes(settings: NodeSettings, network: Network, server: NatsServerSettings
 
 
 def _clients(settings: NodeSettings, network_state: NetworkState) -> Iterator[PreflightCheck]:
-    exposed = read_exposed_clients(settings.data_folder)
     for client in settings.clients:
         yield from _client(client, network_state.now, settings)
-        yield from _link(client, is_served=not exposed.fault(client))
+        yield from _link(client)
         if settings.standby is not None and client.link.standby_obstacle:
             yield _error(f"client {client.name}", client.link.standby_obstacle)
     try:
@@ -460,10 +458,12 @@ def _client(settings: ClientSettings, network: Network, node: NodeSettings) -> I
             yield _warning(subject, text)
 
 
-def _link(client: ClientSettings, *, is_served: bool) -> Iterator[PreflightCheck]:
+def _link(client: ClientSettings) -> Iterator[PreflightCheck]:
     subject, link = f"client {client.name}", client.link
+    if link.exposure_warning:
+        yield _error(subject, link.exposure_warning)
     if link.caution:
-        yield (_warning if is_served else _error)(subject, link.caution)
+        yield _warning(subject, link.caution)
     if link.pattern_warning:  # other patterns of the client may take files
         yield _warning(subject, link.pattern_warning)
     if link.advice:

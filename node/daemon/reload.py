@@ -46,7 +46,6 @@ from node.daemon.settings_diff import (
 from node.daemon.startup import find_routes_problem, server_settings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client, clear_mapping_cache
-from node.pipeline.clients.exposed_clients import load_exposed_clients
 from node.pipeline.clients.settings_files import LoadedSettings, digest_settings_files
 from node.pipeline.inbound.client_changes import Clients, ClientServices
 from node.web.api.service import ApiService
@@ -237,8 +236,7 @@ class SettingsReloader:
         except (YakujoError, OSError) as error:
             read.mistakes.append(str(error))
         before = self._serving.clients
-        exposed = self._serving.store.read(load_exposed_clients)
-        faults = {name: exposed.fault(client.settings) for name, client in read.clients.items()}
+        faults = {name: client.settings.link.exposure_warning for name, client in read.clients.items()}
         read.mistakes.extend(f"client {name}: {fault}" for name, fault in faults.items() if fault)
         read.mistakes.extend(await self._serving.prepare(read.clients))
         read.mistakes.extend(await self._keyrings.prepare(read.clients))

@@ -23,7 +23,6 @@ from node.daemon.standby import Standby
 from node.operations.backup.settings_copy import FETCHED_FILE
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client, clear_mapping_cache
-from node.pipeline.clients.exposed_clients import ExposedClients, load_exposed_clients
 from node.pipeline.publishing.host_state import describe_standby
 from node.workflow.users.checks import find_page_problems
 
@@ -70,9 +69,7 @@ class StandbyCommands:
 
     async def _reload(self, before: NodeSettings, network_state: NetworkState) -> OperatorResult:
         after = await asyncio.to_thread(load_settings, before.file) if before.file else before
-        clients = await asyncio.to_thread(
-            _build_clients, after, network_state, self.store.read(load_exposed_clients)
-        )
+        clients = await asyncio.to_thread(_build_clients, after, network_state)
         added = await asyncio.to_thread(self.ring.read_added)
         self.ring.add(added)
         changes = (
@@ -87,14 +84,12 @@ class StandbyCommands:
         return OperatorResult(done=done, changes=changes)
 
 
-def _build_clients(
-    settings: NodeSettings, network_state: NetworkState, exposed: ExposedClients
-) -> dict[str, Client]:
+def _build_clients(settings: NodeSettings, network_state: NetworkState) -> dict[str, Client]:
     """Build the clients as a takeover would. Raises SettingsError with all their errors."""
     clear_mapping_cache()
     clients, errors = {}, list(find_page_problems(settings.page)) if settings.page else []
     for one in settings.clients:
-        faults = (exposed.fault(one), one.link.standby_obstacle, *find_folder_problems(one.link))
+        faults = (one.link.exposure_warning, one.link.standby_obstacle, *find_folder_problems(one.link))
         errors += [f"client {one.name}: {fault}" for fault in faults if fault]
         try:
             clients[one.name] = build_client(one, network_state.now, settings.provider_bic)

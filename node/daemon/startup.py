@@ -266,10 +266,15 @@ def check_contracts() -> None:
         )
 
 
-def check_standby_links(settings: NodeSettings) -> None:
-    """Raise SettingsError if this host has [standby], and a link that would lose messages at a takeover."""
-    clients = settings.clients if settings.standby is not None else ()
-    if found := [f"client {one.name}: {why}" for one in clients if (why := one.link.standby_obstacle)]:
+def check_links(settings: NodeSettings) -> None:
+    """Raise SettingsError if strangers could log on as a client, or a takeover would lose its messages."""
+    found = [
+        f"client {one.name}: {why}"
+        for one in settings.clients
+        for why in (one.link.exposure_warning, settings.standby and one.link.standby_obstacle)
+        if why
+    ]
+    if found:
         raise SettingsError("\n".join(found))
 
 

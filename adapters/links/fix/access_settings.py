@@ -96,22 +96,15 @@ class FixAccessSettings(LinkSettings):
         return is_limited or self.protected_by_network or bool(self.tls or self.password_file)
 
     def access_faults(self) -> dict[str, str]:
-        """Return certificate, password and network problems, current or imminent, keyed by subject."""
-        looks = {
-            "certificate": self._certificate_fault,
-            "password": self._password_fault,
-            "network": self._network_fault,
-        }
+        """Return certificate and password problems, current or imminent, keyed by subject."""
+        looks = {"certificate": self._certificate_fault, "password": self._password_fault}
         return {about: fault for about, look in looks.items() if (fault := look())}
 
     @property
     @override
     def caution(self) -> str:
-        """All certificate, password and network problems as one warning; empty if none."""
+        """All certificate and password problems as one warning; empty if none."""
         return "; ".join(self.access_faults().values())
-
-    def _network_fault(self) -> str:
-        return self.exposure_warning
 
     def _certificate_fault(self) -> str:
         if self.tls is None:

@@ -266,7 +266,6 @@ SETTINGS: Final = {
     "sealed_days_data_folder": _unsalvaged("core.store.bundle_files", _SET_AT_START),
     "client/": _unsalvaged("pipeline.inbound.client_changes", _SET_AT_START),
     "unapproved details": Setting("pipeline.inbound.steps.unapproved_details", is_local=True),
-    "exposed_clients": _unsalvaged("pipeline.clients.exposed_clients", _SET_AT_START),
     "quarantine": _unsalvaged("pipeline.settlement.quarantine", _SET_AT_START),
     "file rest/": _unsalvaged(
         "pipeline.clients.unapplied_messages", "it only shows the progress of a long file"

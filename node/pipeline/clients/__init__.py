@@ -6,7 +6,7 @@ The clients of a node:
     staff, action_origins             a firm's staff as a virtual client, and the origins of their messages
     served_clients                    all clients, in a form for worker processes
     links                             the transports that carry clients' bytes
-    settings_files, exposed_clients   clients' configuration files; clients that strangers could log on as
+    settings_files                    clients' configuration files
     settings_digests, header_bics,    compare two hosts' settings; check written BICs; load OpenPGP keys
     keyrings
 

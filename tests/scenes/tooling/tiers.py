@@ -94,7 +94,7 @@ REAL_DATE = {
     "the stores of earlier releases, whose last blocks are later than the tests' date": (
         "node/core/store/test_released.py",
         "node/core/store/test_released_settlement.py",
-        "node/pipeline/clients/test_exposed_clients.py",
+        "node/daemon/test_unprotected_ports.py",
         "whole/test_archived_releases.py",
         "whole/test_migration_kills.py",
         "whole/test_released_*.py",
