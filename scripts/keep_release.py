@@ -3,9 +3,9 @@
     .venv/bin/python scripts/keep_release.py COMMIT
 Run it once per release, as soon as the commit is chosen. tests/node/core/store/test_released.py then opens
 the folder with the current code. An existing fixture is never rebuilt, because it represents what operators
-have. scripts/surface.py then records the release's public interface beside it. The commit's code runs in this
-checkout's environment, on a one-member network. Clients send the files in tests/released/messages/before.
-Their keys are disposable and protect nothing.
+have. scripts/surface.py then records the release's public interface, in place of the previous release's. The
+commit's code runs in this checkout's environment, on a one-member network. Clients send the files in
+tests/released/messages/before. Their keys are disposable and protect nothing.
 """
 
 import argparse

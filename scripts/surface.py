@@ -2,8 +2,9 @@
 
     python scripts/surface.py CHECKOUT tests/released/COMMIT
 
-writes into that folder, where scripts/keep_release.py has put a node: surface/, one file for each part;
-shipped.tar.xz, the checkout's examples, mappings and samples; and what its commands make of some files.
+writes into that folder, where scripts/keep_release.py has put a node: shipped.tar.xz, the checkout's
+examples, mappings and samples, and what its rules calculate. Beside the folder it replaces the previous
+release's surface/, one file for each part, and sheets.json, the columns of the statistics.
 
 All stands under the name that a user knows: a command, an option, a file, a route. Modules of node/ and
 adapters/ move, so what is needed of them is found by its own name. released_surface.py in tests/ compares.
@@ -23,8 +24,7 @@ import tarfile
 from collections.abc import Iterator
 from functools import reduce
 from importlib import import_module
-from importlib.util import find_spec
-from inspect import getsource, isfunction, unwrap
+from inspect import getmodule, getsource, isfunction, unwrap
 from operator import or_
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -74,10 +74,8 @@ def describe_surface(checkout: Path) -> dict[str, Tree]:
             "told": {"the layout": convert_schema(layout)},
             "types": shared,
         },
-        "canonical": {
-            "matching versions": dict.fromkeys(sorted(sources.defined("installed_contracts")()), "= ..."),
-            **dict(_modules(checkout / "canonical")),
-        },
+        "matching": dict.fromkeys(sorted(sources.defined("installed_contracts")()), "= ..."),
+        "python": {"yakujo": _describe_package(), "yakujo_client": _describe_client(checkout)},
     }
 
 
@@ -144,7 +142,7 @@ def _commands() -> Iterator[tuple[str, Any]]:
         for part, each in (inner or {}).items():
             yield from below(each, f"{name} {part}".strip())
 
-    return below(typer.main.get_command(import_module(_cli_package()).put_together()), "")
+    return below(typer.main.get_command(import_module("node.cli").put_together()), "")
 
 
 def _parameters(command: Any) -> Tree:
@@ -202,7 +200,7 @@ def infer_printed_type(function: Any) -> Any:
         if ast.unparse(one.func) == "print_json":
             return _type_of(one.args[0], source, names)
     called = [names.get(ast.unparse(one.func)) for one in calls]
-    helpers = [one for one in called if isfunction(one) and one.__module__.startswith(_cli_package())]
+    helpers = [one for one in called if isfunction(one) and one.__module__.startswith("node.cli")]
     return next(filter(None, map(infer_printed_type, helpers)), None)
 
 
@@ -239,11 +237,6 @@ def _type_under(name: str, source: ast.Module, names: Tree) -> Any:
             case ast.Call(func=ast.Attribute(ast.Name(id=found), "append"), args=[made]) if found == name:
                 return list[_type_of(made, source, names)]
     raise SystemExit(f"annotate {name}, which a command gives to print_json")
-
-
-def _cli_package() -> str:
-    """Return the package of the command line, which had another name up to 7470dd4."""
-    return "node.cli" if find_spec("node.cli") else "node.commands"
 
 
 class _Sources:
@@ -354,40 +347,26 @@ def _api(document: Tree) -> Tree:
     return found
 
 
-def _modules(package: Path) -> Iterator[tuple[str, Tree]]:
-    """The modules of canonical/ with their public names, each as its definition begins.
-
-    Those in contracts/matching are left out: a version's id is a digest of their bytes, and programs import
-    their names from the facade.
-    """
-    for path in sorted(package.rglob("*.py")):
-        parts = path.relative_to(package.parent).with_suffix("").parts
-        if parts[1:] == ("contracts", "facade"):
-            yield ".".join(parts), dict(_list_facade_names(path, package.parent))
-        elif parts[1:3] != ("contracts", "matching"):
-            body = ast.parse(path.read_text(encoding="utf-8")).body
-            yield ".".join(parts).removesuffix(".__init__"), dict(_names(body))
+def _describe_package() -> Tree:
+    """Describe the names that `import yakujo` exports. The part `layout` covers the messages in them."""
+    package = import_module("yakujo")
+    sources = {name: getsource(getmodule(getattr(package, name)) or package) for name in package.__all__}
+    return {name: dict(_names(ast.parse(source).body))[name] for name, source in sources.items()}
 
 
-def _list_facade_names(facade: Path, checkout: Path) -> Iterator[tuple[str, Any]]:
-    """Yield the facade's names, each with its definition in the module from which it is imported."""
-    body = ast.parse(facade.read_text(encoding="utf-8")).body
-    sources = {
-        alias.asname or alias.name: (checkout / f"{one.module.replace('.', '/')}.py", alias.name)
-        for one in body
-        if isinstance(one, ast.ImportFrom) and one.module
-        for alias in one.names
+def _describe_client(checkout: Path) -> Tree:
+    """Describe the API's client. The part `api` covers the fields of its dictionaries."""
+    source = (checkout / "client" / "yakujo_client.py").read_text(encoding="utf-8")
+    return {
+        name: "= ..." if isinstance(found, dict) and "TypedDict" in found["class"] else found
+        for name, found in _names(ast.parse(source).body)
     }
-    for name in dict(_names(body)):
-        path, original = sources[name]
-        yield name, dict(_names(ast.parse(path.read_text(encoding="utf-8")).body))[original]
 
 
 def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:
+    """Yield the public names of a module or class, each as its definition begins."""
     for one in body:
         match one:
-            case ast.Assign(targets=[ast.Name(id="__all__")], value=value):  # also what is passed on
-                found = [(name, "= ...") for name in ast.literal_eval(value)]
             case ast.FunctionDef(name=name):
                 is_property = any("property" in ast.unparse(each) for each in one.decorator_list)
                 returns = f" -> {ast.unparse(one.returns)}" if one.returns else ""
@@ -397,16 +376,11 @@ def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:
             case ast.AnnAssign(target=ast.Name(id=name)):
                 kind = ast.unparse(one.annotation)
                 found = [(name, kind + (" = ..." if one.value or kind.startswith("NotRequired") else ""))]
-            case ast.ImportFrom(module=str(module), names=[alias]) if (
-                alias.asname == alias.name
-            ):  # it has moved
-                moved = dict(_names(ast.parse(getsource(import_module(module))).body))
-                found = [(alias.name, moved[alias.name])]
             case ast.Assign(targets=[ast.Name(id=name)]):
                 found = [(name, f"= {one.value.value!r}" if isinstance(one.value, ast.Constant) else "= ...")]
             case _:
                 found = []
-        yield from ((name, text) for name, text in found if not name.startswith("_"))
+        yield from ((name, text) for name, text in found if name == "__init__" or name[0] != "_")
 
 
 def format_json(value: Any, indent: int = 0) -> str:
@@ -428,9 +402,9 @@ def format_json(value: Any, indent: int = 0) -> str:
 
 def record_surface(checkout: Path, folder: Path) -> None:
     """Save a checkout's public interface, its shipped files and some sample command output."""
-    (folder / "surface").mkdir(parents=True, exist_ok=True)
+    (surface := folder.with_name("surface")).mkdir(exist_ok=True)
     for part, found in describe_surface(checkout).items():
-        (folder / "surface" / f"{part}.json").write_text(format_json(found) + "\n", encoding="utf-8")
+        (surface / f"{part}.json").write_text(format_json(found) + "\n", encoding="utf-8")
     with tarfile.open(folder / "shipped.tar.xz", "w:xz", preset=9) as archive:
         for name in SHIPPED:
             archive.add(checkout / name, name, filter=_nobodys)
@@ -442,7 +416,7 @@ def record_surface(checkout: Path, folder: Path) -> None:
         sheets = Path(temporary) / "sheets"
         _said(checkout, "trade", "stats", f"{temporary}/node", "--csv", str(sheets))
         columns = {path.name: path.read_text().partition("\n")[0].split(",") for path in sheets.iterdir()}
-    (folder / "sheets.json").write_text(format_json(columns) + "\n", encoding="utf-8")
+    folder.with_name("sheets.json").write_text(format_json(columns) + "\n", encoding="utf-8")
 
 
 def _said(checkout: Path, *arguments: str) -> str:

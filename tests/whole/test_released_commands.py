@@ -1,4 +1,4 @@
-"""Commands of an earlier release keep their exit codes, and the output that scripts read."""
+"""On the nodes of all releases, commands keep the previous release's exit codes and output for scripts."""
 
 import csv
 import json
@@ -44,9 +44,10 @@ def agreed() -> set[str]:
     }
 
 
-def test_commands_do_what_they_did(release: Path):
+@pytest.mark.usefixtures("release")
+def test_commands_do_what_they_did():
     """Each line of typed.txt has its exit code; what it prints as data has all that it had."""
-    printed = json.loads((release / "surface" / "printed.json").read_text(encoding="utf-8"))
+    printed = json.loads((RELEASED / "surface" / "printed.json").read_text(encoding="utf-8"))
     for line in TYPED:
         code, _, *arguments = shlex.split(line)
         done = yakujo(*arguments)
@@ -58,7 +59,7 @@ def test_commands_do_what_they_did(release: Path):
                 if line[2:].startswith(name.removesuffix("--json"))
             )
             assert lacking(json.loads(done.stdout), told, printed["types"]) == [], line
-    sheets = json.loads((release / "sheets.json").read_text(encoding="utf-8"))
+    sheets = json.loads((RELEASED / "sheets.json").read_text(encoding="utf-8"))
     for name, columns in sheets.items():
         with Path("sheets", name).open(encoding="utf-8", newline="") as file:
             assert set(columns) <= set(next(csv.reader(file))), name

@@ -9,7 +9,7 @@ import json
 import re
 from collections.abc import Iterator
 from itertools import chain
-from typing import Any
+from typing import Any, NamedTuple
 
 Tree = dict[str, Any]
 Fault = tuple[str, str]
@@ -38,18 +38,50 @@ ACCEPTED = {
 }
 
 
-def gone(released: Tree, today: Tree) -> list[str]:
-    """A sentence for each thing of a released part of the surface that today's lacks or has otherwise."""
+_BREAKS_TABLE = re.compile(r"^\| no longer works \|.*\n\|[-|]+\n((?:\|.*\n)+)", re.MULTILINE)
+
+
+class Break(NamedTuple):
+    """An incompatible change. interface: a command, file, route or Python name. place: a path inside it."""
+
+    interface: str
+    place: str
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.interface}{': ' if self.place else ''}{self.place} {self.text}"
+
+    @property
+    def names(self) -> set[str]:
+        """The names by which a release note announces it: the interface, and its option or field."""
+        interface = self.interface.removeprefix("yakujo ").removesuffix(" --json")
+        return {interface, *re.findall(r"[^.\[\]]+", self.place)[-1:]}
+
+
+def gone(released: Tree, today: Tree) -> list[Break]:
+    """List each thing of a released part of the surface that today's lacks or has otherwise."""
     if "given" not in released and "told" not in released:
-        return [f"{place} {text}" for place, text in _python(released, today)]
+        return [Break(name, "", text) for name, text in _python(released, today)]
     found = []
     for direction in ("given", "told"):
         compare = _Comparison(direction, released.get("types", {}), today.get("types", {}))
         old, new = released.get(direction, {}), today.get(direction, {})
         for name, kind in old.items():
             faults = compare.types(kind, new[name]) if name in new else [("", "is gone")]
-            found += [f"{name}{': ' if place else ' '}{place.strip('.')} {text}" for place, text in faults]
-    return [" ".join(each.split()) for each in found]
+            found += [Break(name, place.strip("."), text) for place, text in faults]
+    return found
+
+
+def list_unannounced(breaks: list[Break], changelog: str) -> list[Break]:
+    """List the breaks that the changelog's newest note does not announce.
+
+    A note announces a break in a table whose first column is "no longer works". The row's first cell has the
+    break's names in backquotes, and its last cell has the upgrade step.
+    """
+    note = changelog.split("\n## ")[1]
+    rows = [row.strip("|").split("|") for table in _BREAKS_TABLE.findall(note) for row in table.splitlines()]
+    announced = [set(re.findall(r"`([^`]+)`", cells[0])) for cells in rows if cells[-1].strip()]
+    return [one for one in breaks if not any(one.names <= names for names in announced)]
 
 
 class _Comparison:
@@ -181,17 +213,10 @@ def _python(old: Tree, new: Tree) -> Iterator[Fault]:
             yield name, "is gone"
         elif isinstance(text, dict) and isinstance(new[name], dict):
             yield from ((f"{name}.{place}", fault) for place, fault in _python(text, new[name]))
-            if "class" in text:
-                added = (each for each in new[name].items() if each[0] not in text)
-                yield from ((f"{name}.{field}", "must be given") for field, kind in added if _is_needed(kind))
         elif text[:1] == new[name][:1] == "(":
             yield from ((name, fault) for fault in _signature(text, new[name]))
         elif new[name] not in (text, f"{text} = ..."):
             yield name, f"is {new[name]}, and was {text}"
-
-
-def _is_needed(text: Any) -> bool:
-    return isinstance(text, str) and "= " not in text and text[0] not in "(-" and "ClassVar" not in text
 
 
 def _signature(old: str, new: str) -> Iterator[str]:

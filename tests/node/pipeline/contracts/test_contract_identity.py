@@ -11,7 +11,7 @@ import pytest
 from canonical.contracts import CONTRACTS, DRAFTS, NEWEST
 from node.pipeline.contracts.identity import PACKAGE, RELEASED, contract_id, imported_names, sources_digest
 
-RECORDED = sorted((Path(__file__).parents[3] / "released").glob("*/surface/canonical.json"))
+RECORDED = Path(__file__).parents[3] / "released" / "surface" / "matching.json"
 RECORDINGS = Path(__file__).parents[3] / "golden" / "ledger"
 OWN_MODULES = {
     "matching/1": "0c91b79d8165618c1c47aa91a600c8aa239357f8eb63b34b3c4c5c7f17abd457",
@@ -49,7 +49,7 @@ def test_each_version_is_either_frozen_or_a_draft():
 
 def test_a_released_version_keeps_its_id(copy: Path):
     """Networks have voted for it, whatever the layout has gained since; its own modules stay as they were."""
-    voted_for = {name for file in RECORDED for name in json.loads(file.read_text())["matching versions"]}
+    voted_for = set(json.loads(RECORDED.read_text()))
     closed = {contract_id(name) for name in RELEASED}
     assert voted_for <= closed <= {*voted_for, contract_id(NEWEST)}
     for name, digest in OWN_MODULES.items():
