@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import reduce
-from inspect import cleandoc, unwrap
+from inspect import cleandoc
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +19,7 @@ from typer.core import TyperArgument
 from typer.main import get_command
 
 from node.cli import put_together
-from node.cli.command_list import COMMANDS, SECTIONS
+from node.cli.command_list import SECTIONS
 
 PAGE = Path(__file__).parent.parent / "docs" / "appendix" / "commands.md"
 HEAD = """\
@@ -64,9 +64,9 @@ class Parameter:
 
 @dataclass(frozen=True)
 class Command:
-    """A documented command. names: its aliases, the main one first. subject: its section heading."""
+    """A documented command. subject: its section heading."""
 
-    names: tuple[str, ...]
+    name: str
     subject: str
     text: str
     parameters: tuple[Parameter, ...]
@@ -74,7 +74,7 @@ class Command:
     @property
     def link(self) -> str:
         """A Markdown link to the command's section."""
-        return f"[{self.names[0]}](#yakujo-{self.names[0].replace(' ', '-')})"
+        return f"[{self.name}](#yakujo-{self.name.replace(' ', '-')})"
 
 
 def page() -> str:
@@ -87,38 +87,24 @@ def page() -> str:
     for subject in subjects:
         parts.append(f"## {subject}\n")
         parts += [_section(one, shared) for one in found if one.subject == subject]
-    return "\n".join([*parts, _aliases()])
+    return "\n".join(parts)
 
 
 def _commands() -> Iterator[Command]:
-    """Every command once, in the order of the first screen."""
+    """Every command, in the order of the first screen."""
     root: Any = get_command(put_together())
-    found = [
-        (name, subject, command)
-        for subject, section in SECTIONS.items()
-        for row in section
-        if row.source
-        for name, command in _below(
-            row.name, reduce(lambda g, word: g.commands[word], row.name.split(), root)
-        )
-    ]
-    for name, subject, command in found:
-        names = tuple(other for other, _, one in found if unwrap(one.callback) is unwrap(command.callback))
-        if name == names[0]:
-            parameters = tuple(_parameter(one, command.context_class(command)) for one in command.params)
-            yield Command(names, subject, cleandoc(command.help), parameters)
+    for subject, section in SECTIONS.items():
+        for row in (one for one in section if one.source):
+            listed = reduce(lambda group, word: group.commands[word], row.name.split(), root)
+            for name, command in _below(row.name, listed):
+                parameters = tuple(_parameter(one, command.context_class(command)) for one in command.params)
+                yield Command(name, subject, cleandoc(command.help), parameters)
 
 
 def _below(name: str, command: Any) -> list[tuple[str, Any]]:
     """List a group's commands with their full names, or else the command itself."""
     inner: dict[str, Any] = getattr(command, "commands", {})
     return [(f"{name} {word}", one) for word, one in inner.items()] or [(name, command)]
-
-
-def _aliases() -> str:
-    rows = sorted(f"| `{one.alias}` | `{one.name}` |\n" for one in COMMANDS if one.alias)
-    head = "## Aliases\n\nThese names work too, with the same options, output and exit codes."
-    return f"{head}\n\n| alias | command |\n|---|---|\n{''.join(rows)}"
 
 
 def _parameter(one: Any, context: Any) -> Parameter:
@@ -150,12 +136,11 @@ def _section(command: Command, shared: list[Parameter]) -> str:
     own = [one for one in command.parameters if one not in shared]
     options = [one for one in command.parameters if one in shared and not one.is_argument]
     arguments = [one for one in command.parameters if one.is_argument]
-    typed = ["yakujo", command.names[0], *(one.usage for one in arguments)]
+    typed = ["yakujo", command.name, *(one.usage for one in arguments)]
     typed += ["[OPTIONS]"] if any(not one.is_argument for one in own) else []
     typed += [one.usage for one in options]
-    also = f" The same as `yakujo {command.names[1]}`." if command.names[1:] else ""
     listed = "\n".join(one.line for one in own)
-    parts = [f"### yakujo {command.names[0]}", f"    {' '.join(typed)}", command.text + also, listed]
+    parts = [f"### yakujo {command.name}", f"    {' '.join(typed)}", command.text, listed]
     return "\n\n".join(part for part in parts if part) + "\n"
 
 

@@ -114,27 +114,25 @@ def put_together(typed: Sequence[str] | None = None) -> typer.Typer:
     groups = {"": root}
     for command in COMMANDS:
         if not command.source:
-            groups[command.name] = _add_group(root, command.name, cls=NounGroup, help=f"{command.summary}.")
+            groups[command.name] = typer.Typer(
+                name=command.name,
+                cls=NounGroup,
+                help=f"{command.summary}.",
+                no_args_is_help=True,
+                rich_markup_mode=None,
+            )
+            root.add_typer(groups[command.name])
             continue
-        for name in filter(None, (command.name, command.alias)):
-            group, _, word = name.rpartition(" ")
-            if group not in groups:  # only aliases are in it
-                groups[group] = _add_group(root, group, hidden=True)
-            is_needed = typed is None or list(typed[: len(name.split())]) == name.split()
-            loaded = _load_command(command.source) if is_needed else _unread
-            is_hidden = word == command.alias
-            if isinstance(loaded, typer.Typer):
-                _list_whole_sentences(loaded)
-                groups[group].add_typer(loaded, name=word, hidden=is_hidden)
-            else:
-                groups[group].command(word, short_help=command.summary, hidden=is_hidden)(loaded)
+        words = command.name.split()
+        group = groups[" ".join(words[:-1])]
+        is_needed = typed is None or list(typed[: len(words)]) == words
+        loaded = _load_command(command.source) if is_needed else _unread
+        if isinstance(loaded, typer.Typer):
+            _list_whole_sentences(loaded)
+            group.add_typer(loaded, name=words[-1])
+        else:
+            group.command(words[-1], short_help=command.summary)(loaded)
     return root
-
-
-def _add_group(root: typer.Typer, name: str, **options: Any) -> typer.Typer:
-    group = typer.Typer(name=name, no_args_is_help=True, rich_markup_mode=None, **options)
-    root.add_typer(group)
-    return group
 
 
 def _unread() -> None:

@@ -71,7 +71,7 @@ def _list_group(group: str, commands: Iterable[Command]) -> list[tuple[str, str]
 
 
 def _find_similar(typed: str) -> list[str]:
-    """Return the commands whose last word or alias is closest to a mistyped word."""
-    words = {one.name: (one.name.split()[-1], one.alias) for one in COMMANDS}
-    closest = get_close_matches(typed, {word for pair in words.values() for word in pair}, n=2, cutoff=0.75)
-    return [name for name, pair in words.items() if set(closest) & set(pair)]
+    """Return the commands whose last word is closest to a mistyped word."""
+    words = {one.name: one.name.split()[-1] for one in COMMANDS}
+    closest = get_close_matches(typed, set(words.values()), n=2, cutoff=0.75)
+    return [name for name, word in words.items() if word in closest]

@@ -1,7 +1,4 @@
-"""`yakujo propose`: start a decision that several members or both parties must approve.
-
-Votes on members are also top-level commands.
-"""
+"""`yakujo propose`: start a decision that several members or both parties must approve."""
 
 import re
 from datetime import date, datetime
@@ -35,7 +32,6 @@ from node.cli.options import (
 from node.cli.prose import print_prose
 from node.cli.ssi_import import propose_details
 from node.cli.statement_files import prepare_signing, save_statement, save_statements
-from node.cli.votes import admit, remove, replace_key
 from node.consortium.network.act import (
     ActivateContract,
     AdmitInstitution,
@@ -448,9 +444,6 @@ def details(
 
 
 propose.command()(fund_management)
-propose.command()(admit)
-propose.command()(remove)
-propose.command()(replace_key)
 
 
 def load_votes(

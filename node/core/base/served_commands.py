@@ -21,20 +21,13 @@ SERVED_COMMANDS = {
 List nothing that writes a user's file, reads standard input, opens keys (as `trade breaks` does), uses the
 network, or computes for minutes within the node's share of the machine (as `trade stats` can).
 """
-ALIASES = {
-    "trades": "trade list",
-    "why": "trade explain",
-    "trace": "trade history",
-    "refused": "client rejections",
-    "members": "network members",
-}
 
 
 def parse_served_command(arguments: Sequence[str]) -> tuple[str, str] | None:
-    """Return the command's name as typed, and its node's folder. None: the command must run by itself."""
+    """Return the command's name, and its node's folder. None: the command must run by itself."""
     for length in (1, 2):
         name = " ".join(arguments[:length])
-        if parameters := SERVED_COMMANDS.get(ALIASES.get(name, name)):
+        if parameters := SERVED_COMMANDS.get(name):
             folder = _find_folder(arguments[length:], parameters)
             return None if folder is None else (name, folder)
     return None

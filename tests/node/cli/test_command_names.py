@@ -1,6 +1,5 @@
-"""Released command names keep working as hidden aliases, and texts use only the listed names."""
+"""Each command has one name, and texts use only those names."""
 
-import json
 import re
 import subprocess
 import sys
@@ -17,8 +16,17 @@ from node.cli import build_cli_for, put_together
 from node.cli.command_list import COMMANDS
 
 ROOT = Path(__file__).parents[3]
-ALIASES = {command.alias: command.name for command in COMMANDS if command.alias}
-TEXTS = ("node", "adapters", "conf", "mappings", "systemd", "docs", "README.md", "ARCHITECTURE.md")
+TEXTS = (
+    "node",
+    "adapters",
+    "canonical",
+    "conf",
+    "mappings",
+    "systemd",
+    "docs",
+    "README.md",
+    "ARCHITECTURE.md",
+)
 ABOUT_EARLIER_RELEASES = {
     "docs/operators/upgrade.md",
     "node/cli/downgrade.py",
@@ -27,7 +35,8 @@ ABOUT_EARLIER_RELEASES = {
     "node/trials/drill/program_upgrade.py",
 }
 GENERATED_FROM_HELP = "docs/appendix/commands.md"
-DOMAIN_LABEL = re.compile(r'"yakujo [a-z ]+ 1\b')  # part of a digest or a key, so it never changes
+DOMAIN_LABEL = re.compile(r"`yakujo [a-z ]+ 1\b")  # part of a digest or a key, so it never changes
+FIRST_WORD = re.compile(r'`yakujo(?: |[ "]*\n\s*(?:f?"|#)? ?)([a-z][a-z-]*)')  # also across a line's end
 
 
 @cache
@@ -42,27 +51,19 @@ def find_functions(root: Any, name: str) -> list[Any]:
 
 
 @pytest.mark.heavy
-def test_every_released_and_listed_name_loads_its_command():
-    """test_released_surface.py compares the options and JSON of the whole tree with each release's."""
-    released = {
-        name.removeprefix("yakujo ")
-        for path in ROOT.glob("tests/released/*/surface/commands.json")
-        for name in json.loads(path.read_text(encoding="utf-8"))["given"]
-    }
-    assert {"trades", "page people", "alarm test", "securities"} <= released
-    for name in released | set(ALIASES.values()):
+def test_every_name_loads_its_command():
+    for name in (one.name for one in COMMANDS if one.source):
         typed = get_command(build_cli_for([*name.split(), "--json", "node"]))
         assert find_functions(typed, name) == find_functions(whole_tree(), name), name
 
 
-def test_an_alias_runs_the_listed_command():
-    for alias, name in ALIASES.items():
-        assert find_functions(whole_tree(), alias) == find_functions(whole_tree(), name), alias
+def test_no_command_has_two_names():
+    functions = [each for one in COMMANDS if one.source for each in find_functions(whole_tree(), one.name)]
+    assert len(functions) == len(set(functions))
 
 
 def test_no_name_is_taken_twice():
-    names = [*(one.name for one in COMMANDS), *(one.alias for one in COMMANDS if one.alias)]
-    assert len(names) == len(set(names))
+    assert len(COMMANDS) == len({one.name for one in COMMANDS})
 
 
 def test_the_list_of_a_group_imports_no_command():
@@ -73,7 +74,7 @@ def test_the_list_of_a_group_imports_no_command():
 
 
 @pytest.mark.parametrize(
-    ("typed", "suggested"), [("stauts", "status"), ("todya", "trade breaks"), ("explain", "trade explain")]
+    ("typed", "suggested"), [("stauts", "status"), ("braeks", "trade breaks"), ("explain", "trade explain")]
 )
 def test_an_unknown_name_suggests_a_listed_one(typed: str, suggested: str):
     done = CliRunner().invoke(build_cli_for([typed]), [typed])
@@ -81,14 +82,13 @@ def test_an_unknown_name_suggests_a_listed_one(typed: str, suggested: str):
     assert f"Did you mean `yakujo {suggested}`" in done.stderr
 
 
-def test_texts_name_no_alias():
-    first_words = "|".join({alias.split()[0] for alias in ALIASES})
-    alias = re.compile(rf'(?:(?<!-u )yakujo |`yakujo[ "]*\n\s*(?:f?"|#)? ?)(?:{first_words})(?![a-z-])')
+def test_texts_name_only_listed_commands():
     paths = {path for name in TEXTS for path in (ROOT / name, *(ROOT / name).rglob("*"))}
     found = [
         f"{path.relative_to(ROOT)}: {name}"
         for path in paths - {ROOT / name for name in (*ABOUT_EARLIER_RELEASES, GENERATED_FROM_HELP)}
         if path.suffix in {".py", ".md", ".toml", ".yml", ".json", ".html", ".service"}
-        for name in alias.findall(DOMAIN_LABEL.sub("", path.read_text(encoding="utf-8", errors="replace")))
+        for name in FIRST_WORD.findall(DOMAIN_LABEL.sub("", path.read_text("utf-8", errors="replace")))
+        if name not in {one.name for one in COMMANDS}
     ]
     assert found == []

@@ -20,9 +20,8 @@ import typer
 from scenes.nodes.running_node import YAKUJO, Daemon, as_data, free_ports, until, yakujo
 
 from node.cli import put_together
-from node.cli.command_list import COMMANDS
 from node.cli.command_server import COMMANDS_MAX
-from node.core.base.served_commands import ALIASES, SERVED_COMMANDS, parse_served_command
+from node.core.base.served_commands import SERVED_COMMANDS, parse_served_command
 
 pytestmark = [
     pytest.mark.xdist_group("command server"),
@@ -149,7 +148,6 @@ def node(tmp_path_factory):
 
 def test_the_served_options_are_those_of_the_commands():
     root = typer.main.get_command(put_together())
-    assert {one.alias: one.name for one in COMMANDS if one.alias and one.name in SERVED_COMMANDS} == ALIASES
     for name, listed in SERVED_COMMANDS.items():
         command = root
         for word in name.split():
