@@ -26,7 +26,7 @@ def stack() -> Iterator[ExitStack]:
 
 def test_a_lone_provider_with_a_mirror_loses_nothing(tmp_path: Path, stack: ExitStack):
     network, random = FixFounder(tmp_path, stack, has_mirror=True), Random(1)
-    rehearsal = yakujo("node", "recover", tmp_path / "second", *network.recovery()[2:])
+    rehearsal = yakujo("node", "recover", tmp_path / "second", *network.recovery()[3:])
     assert (rehearsal.returncode, "the old node is still running" in rehearsal.stderr) == (2, True)
     shutil.copytree(tmp_path / "backups", tmp_path / "first backups")
     for number in range(LOSSES):
