@@ -16,7 +16,7 @@ from canonical.trade_ids import plain_id
 
 TEXT_CHARACTERS_MAX = 200_000  # a hundred funds in which every figure differs are less than half of it
 SEPARATOR = "; "  # between what is said
-NOTHING_SAID = "the other side has said nothing yet"  # a released value: programs may compare it
+NOTHING_SAID = "the other side has said nothing yet"
 ROLE_NAMES = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
 _WORD_CHARACTERS_MAX = 64  # the longest reference; figures are shorter
 

@@ -7,13 +7,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import Enum
-from fractions import Fraction
 from types import MappingProxyType
 from typing import Final
 
 from canonical.amounts import Money, difference, total
-from canonical.currencies import MINOR_UNITS
-from canonical.trade import ExchangeRate, FundFigures, Side
+from canonical.trade import FundFigures, Side
 
 
 class NetSign(Enum):
@@ -69,8 +67,6 @@ FUND_AMOUNTS: Final[Mapping[str, FundAmount]] = MappingProxyType(
 SINGLE_AMOUNTS: Final = tuple(name for name in FUND_AMOUNTS if name != FEES)
 """The names of the amounts that are one `Money` each."""
 
-_ROUNDED_PARTS_MAX: Final = 5  # each amount may have been converted, and rounded, by itself
-
 
 def add_up_net(side: Side, amounts: Mapping[str, Decimal]) -> Decimal:
     """Return the net amount that amounts give, by their names. A stated net amount is ignored."""
@@ -79,16 +75,3 @@ def add_up_net(side: Side, amounts: Mapping[str, Decimal]) -> Decimal:
         for sign in (NetSign.ADDED, NetSign.CHARGED)
     )
     return total((added, charged)) if side is Side.BUY else difference(added, charged)
-
-
-def fits_rate(net: Money, paid: Money, rate: ExchangeRate) -> bool:
-    """Return whether a settlement amount is the net amount at a rate, apart from rounding.
-
-    The rate may have been rounded to the digits that it has, but to no fewer than six.
-    """
-    value = Fraction(rate.value)
-    expected = Fraction(net.amount) * (value if rate.unit_currency == net.currency else 1 / value)
-    places = max(-int(rate.value.normalize().as_tuple().exponent), 5 - rate.value.adjusted())
-    of_rate = abs(expected) / value / 2 / Fraction(10) ** places
-    of_amounts = Fraction(_ROUNDED_PARTS_MAX, 10 ** MINOR_UNITS[paid.currency])
-    return abs(Fraction(paid.amount) - expected) <= of_rate + of_amounts

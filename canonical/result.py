@@ -20,7 +20,7 @@ from canonical.message import Role
 from canonical.problems import Problem
 from canonical.rules.compared import BondCompared, SecondCurrencyCompared
 from canonical.rules.tolerance import Code, Tolerance
-from canonical.source import Source as Source  # noqa: PLC0414 - a released name of this module
+from canonical.source import Source as Source  # noqa: PLC0414 - frozen versions import it from here
 from canonical.trade import BlockFigures, Terms
 
 ResultId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]

@@ -1,6 +1,6 @@
 """Recovers the lines of an agreed trade from its messages, where the matching's state is not at hand.
 
-It serves the public `agreed_funds`, and superseded revisions that an earlier release stored without a record.
+It serves superseded revisions that an earlier release stored without a record.
 Nothing is instructed from it: figures that both sides took from the calculation may be in no message.
 """
 
@@ -37,10 +37,10 @@ def rebuild_trade(result: Result, submissions: Sequence[Submission]) -> AgreedTr
     block = next((one.block for one in stating if isinstance(one, Stating) and one.block), None)
     if block is None:
         return None
-    return assemble_trade(result, block_values(block), recover_lines(result, submissions))
+    return assemble_trade(result, block_values(block), _recover_lines(result, submissions))
 
 
-def recover_lines(result: Result, submissions: Sequence[Submission]) -> dict[str, list[LinePair]]:
+def _recover_lines(result: Result, submissions: Sequence[Submission]) -> dict[str, list[LinePair]]:
     """Return both sides' lines by `account_key`, in the order of the result's parts."""
     messages = _index(submissions)
     return {

@@ -75,12 +75,6 @@ def select_tariff(
     return None
 
 
-def tariff_for(commission: Commission, order_format: OrderFormat | None, venue: str | None) -> Tariff | None:
-    """Return the tariff of an order of which only format and venue are known; None if these select none."""
-    tariff = select_tariff(commission, order_format, TradeFacts(venue=venue))
-    return tariff if isinstance(tariff, Tariff) else None
-
-
 def charge_of(tariff: Tariff, gross: Decimal, quantity: Decimal) -> Decimal:
     """The commission of `gross` and `quantity`, exact: the caller rounds it, once, at the very end.
 

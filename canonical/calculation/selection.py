@@ -8,11 +8,10 @@ from typing import Literal
 from canonical.calculation.arithmetic import tax_rate_on
 from canonical.problems import Problem, Rule
 from canonical.rules import Rules
-from canonical.rules.charges import ConsumptionTax, DatedBy, FeeRate, FeeRule, Level, TaxRate
+from canonical.rules.charges import ConsumptionTax, DatedBy, FeeRate, FeeRule, Level
 from canonical.rules.scope import MissingFact, TradeFacts
 from canonical.trade import Side
 
-_UNTAXED = (TaxRate(since=date.min, rate=Decimal(0)),)
 _REMEDIES = {
     "isin": "the security's ISIN: state it, or add it to master data",
     "kind": "the kind of security: add it to master data",
@@ -85,14 +84,3 @@ def fee_rate_on(rates: tuple[FeeRate, ...], day: date) -> FeeRate | None:
 def missing_fact_problem(place: str, subject: str, missing: MissingFact) -> Problem:
     """Build the problem for a rule that depends on a fact that the trade lacks."""
     return Problem(field=place, rule=Rule.REQUIRED, text=f"{subject} depends on {_REMEDIES[missing.name]}")
-
-
-def narrow_rules(rules: Rules, facts: TradeFacts) -> Rules:
-    """Return the rules with the settlement days and consumption tax rates of one trade.
-
-    For code that fills in what a message leaves out. It adds tax only where the tax is known to apply.
-    """
-    changes: dict[str, object] = {"settlement": rules.settlement.for_security(facts.security)}
-    if rules.consumption_tax.covers(facts) is not True:
-        changes["consumption_tax"] = rules.consumption_tax.model_copy(update={"rates": _UNTAXED})
-    return rules.model_copy(update=changes)

@@ -2,7 +2,7 @@
 
 Code outside canonical/ imports these names from here, so it need not know which version introduced each.
 A later version builds on the records of earlier ones, so the names hold for every version. To run a version,
-use the tables in canonical.contracts. A released name stays, even if the node no longer uses it.
+use the tables in canonical.contracts.
 
 No matching version may import this module: its identity is a digest of all that it imports.
 
@@ -28,7 +28,7 @@ The code of versions 1 to 5 never changes, so it keeps these words:
 
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references
 from canonical.contracts.matching.pending_drafts import Draft, is_sent_singly, read_drafts, read_next_request
-from canonical.contracts.matching.rebooking import find_cancelled_funds, find_rebooked_funds
+from canonical.contracts.matching.rebooking import find_cancelled_funds
 from canonical.contracts.matching.v1.admission import Spoken
 from canonical.contracts.matching.v1.agreed_change import asked_for
 from canonical.contracts.matching.v1.book import Book
@@ -138,7 +138,6 @@ __all__ = [
     "figures_of",
     "find_cancelled_funds",
     "find_due_rematch",
-    "find_rebooked_funds",
     "format_block",
     "half_key",
     "half_of",

@@ -7,8 +7,7 @@ from decimal import Decimal
 from typing import NotRequired, TypedDict, TypeVar
 
 from canonical.agreed import record
-from canonical.agreed.builder import build_fund, group_agreed_parts
-from canonical.agreed.from_messages import recover_lines
+from canonical.agreed.builder import group_agreed_parts
 from canonical.amounts import Charge, Fees, Money, Price
 from canonical.conditions import Conditions
 from canonical.contracts.matching.v1.lines import account_key
@@ -308,20 +307,6 @@ def _find_detail_sources(messages: Sequence[tuple[str, Message]]) -> dict[Role, 
         for part in list_parts(message)
         if message.author is not None and getattr(part.settlement, message.author.value, None)
     }
-
-
-def agreed_funds(
-    result: Result, submissions: Iterable[Submission], earlier: Iterable[Submission] = ()
-) -> tuple[AgreedFund, ...]:
-    """Return an agreed trade's funds from its messages alone, for programs that have no `AgreedTrade`.
-
-    The node does not use it: messages lack figures that both sides have adopted from the calculation.
-    """
-    current, before = tuple(submissions), tuple(earlier)
-    lines, states = recover_lines(result, (*before, *current)), group_agreed_parts(result)
-    assert all(len(lines[key]) == len(states[key]) for key in states), "no message has the agreed figures"
-    funds = (build_fund(result, states[key], lines[key]) for key in states)
-    return add_settlement_details(funds, result, current, before)
 
 
 def _with_details(

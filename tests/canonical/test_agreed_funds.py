@@ -3,13 +3,13 @@
 from cProfile import Profile
 
 import pytest
-from scenes.settlement.release_checks import iter_agreements
+from scenes.settlement.release_checks import iter_agreements, rebuild_funds
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.contracts import NEWEST
 from canonical.result import TradeStatus
 from canonical.rules import Rules
-from canonical.settlement.agreed import AgreedFund, add_settlement_details, agreed_funds
+from canonical.settlement.agreed import AgreedFund, add_settlement_details
 
 TRADE = {"links": {"common": "T1"}, "quantity": "300", "price": "1002"}
 
@@ -24,7 +24,7 @@ def agree(broker: list[str], investor: list[str], holds: str, **terms: str) -> A
     ]
     result = [replica.apply(one) for one in said][-1][-1]
     assert result.status is TradeStatus.MATCH_AGREED
-    [fund] = agreed_funds(result, said)
+    [fund] = rebuild_funds(result, said)
     return fund
 
 
@@ -66,7 +66,7 @@ def agree_loosely(holds: str, broker: dict, investor: dict) -> list[tuple]:
     ]
     result = [replica.apply(one) for one in said][-1][-1]
     assert result.status is TradeStatus.MATCH_AGREED
-    funds = agreed_funds(result, said)
+    funds = rebuild_funds(result, said)
     return [(fund.quantity, fund.price and fund.price.value, fund.paid.amount) for fund in funds]
 
 

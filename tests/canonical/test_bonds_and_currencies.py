@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from pydantic import ValidationError
 from scenarios import FOLDER, actual, replica_of, steps
+from scenes.settlement.release_checks import iter_agreements
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.answer import answers
@@ -16,7 +17,6 @@ from canonical.hearing import copies, without_money
 from canonical.message import AllocationInstruction, Role
 from canonical.result import Result, TradeStatus, is_settlement_detail
 from canonical.rules import Rules
-from canonical.settlement.agreed import agreed_funds
 from canonical.trade import BondTerms
 
 SALE = {"links": {"common": "T1"}, "side": "sell", "quantity": "1000", "price": "200", "currency": "USD"}
@@ -87,10 +87,11 @@ def test_the_terms_of_an_agreed_trade_are_forgotten_with_it(upto: int):
 
 
 def test_a_trade_that_both_sides_adopted_is_instructed_in_its_second_currency():
-    _, result = play("second_currency_is_adopted")
-    [fund] = agreed_funds(
-        result, [step.submission for step in steps(FOLDER / "second_currency_is_adopted.toml")]
-    )
+    path = FOLDER / "second_currency_is_adopted.toml"
+    replica, every = replica_of(path), steps(path)
+    outcomes = [step.apply(replica) for step in every][-1]
+    [agreement] = iter_agreements(replica, [], every[-1].submission, outcomes)
+    [fund] = agreement.record.funds
     assert fund.net.amount == 200_000
     assert fund.settlement_amount is not None
     assert (fund.settlement_amount.net.amount, fund.settlement_amount.net.currency) == (30_050_000, "JPY")

@@ -4,7 +4,6 @@ import json
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, timedelta
-from decimal import Decimal
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -14,7 +13,6 @@ from pydantic import ValidationError
 
 from canonical.calculation.calculation import Calculation, calculate
 from canonical.calculation.deal import Deal
-from canonical.calculation.selection import narrow_rules
 from canonical.calculation.working import steps_of_funds
 from canonical.calendar import Calendar
 from canonical.contracts.matching.v1.statements import figures_of
@@ -22,7 +20,6 @@ from canonical.diagnosis import FundSides, MasterFacts, Sides, diagnose
 from canonical.encoding import canonical_bytes
 from canonical.market import Market
 from canonical.rules import Rules
-from canonical.rules.scope import TradeFacts
 from canonical.rules.spread import Remainder
 from canonical.rules.versioned import list_matching5_settings
 from canonical.security import SecurityTerms
@@ -237,14 +234,6 @@ def test_a_market_has_dated_cycles_by_kind_and_a_pair_may_agree_others():
     assert [(each.days, each.for_security(fund).days) for each in held] == [(2, 2), (2, 0), (2, 4)]
     with pytest.raises(ValidationError, match="begin no later"):
         Market.model_validate(words | {"cycles": [{**cycles[0], "kind": "fund"}]})
-
-
-def test_defaults_are_filled_in_without_the_tax_of_another_market():
-    rates = [
-        narrow_rules(EXAMPLE, TradeFacts(isin=each[0])).consumption_tax.rates[-1].rate
-        for each in (TOYOTA, UK)
-    ]
-    assert rates == [Decimal("0.1"), 0]
 
 
 @pytest.mark.parametrize(

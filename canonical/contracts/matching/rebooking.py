@@ -1,47 +1,19 @@
-"""Finds the funds whose cancellation is unanswered, and the new trades that may rebook them.
+"""Finds the funds whose cancellation is unanswered.
 
 It reads the state of any matching version, and belongs to none.
 """
 
 from collections.abc import Iterator
-from decimal import Decimal
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.links import is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import Request, list_requests
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import find_fund
 from canonical.contracts.matching.v6.statement import collect_accounts
-from canonical.contracts.matching.v6.storage import Change, account_key, change_key, group_links
+from canonical.contracts.matching.v6.storage import Change, account_key, change_key
 from canonical.contracts.state import View, Working
 from canonical.message import Cancellation
-from canonical.result import Result
-
-
-def find_rebooked_funds(view: View, result: Result, earlier: str) -> dict[str, Change]:
-    """Return the pending cancellation in trade `earlier` of each fund that a result's trade may rebook.
-
-    The trades have one deal, and name no different orders. Every fund that they share is being cancelled,
-    and one of them keeps its quantity or its price.
-    """
-    book = Book(Working(view), result.broker, result.investor)
-    old, new = book.find(earlier), book.find(result.trade)
-    if old is None or new is None or old is new or not is_same_deal(old.terms, new.terms):
-        return {}
-    if (old.stored.broker, old.stored.investor) != (result.broker, result.investor):
-        return {}
-    pairs = book.list_pair(old), book.list_pair(new)
-    if is_other_order(*(group_links(link for side in pair for link in side.links) for pair in pairs)):
-        return {}
-    before, after = map(_collect_figures, pairs)
-    shared = before.keys() & after.keys()
-    cancelled = {
-        fund: one.change for one in list_requests(book, old) for fund in _iter_cancelled(book, pairs[0], one)
-    }
-    is_rebooked = shared <= cancelled.keys() and any(before[one] & after[one] for one in shared)
-    return {one: cancelled[one] for one in shared} if is_rebooked else {}
 
 
 def find_cancelled_funds(view: View, record: AgreedTrade) -> set[str]:
@@ -55,17 +27,6 @@ def find_cancelled_funds(view: View, record: AgreedTrade) -> set[str]:
     later = (one.change for one in requests[requests.index(request) :] if one.change.by is change.by)
     stated = collect_accounts(message for one in later for message in one.messages)
     return set(_iter_cancelled(book, book.list_pair(side), request)) - stated
-
-
-def _collect_figures(sides: tuple[TradeSide, ...]) -> dict[str, set[tuple[str, Decimal]]]:
-    """Return the quantities and prices that either party states for each fund."""
-    found: dict[str, set[tuple[str, Decimal]]] = {}
-    for side in sides:
-        for line in side.lines:
-            values = (side.block or {}) | line.figures.values
-            figures = ((name, Decimal(values[name])) for name in ("quantity", "price") if name in values)
-            found.setdefault(line.account, set()).update(figures)
-    return found
 
 
 def _iter_cancelled(book: Book, sides: tuple[TradeSide, ...], request: Request) -> Iterator[str]:

@@ -24,11 +24,6 @@ KINDS: Final = {
     **{word: name for row in LINKS.values() for word, name in row.settings.processes.items()},
     HOME_PREFIX: "OpenPGP",
     "nats-server": "nats-server",
-    # Module names of earlier releases, which `yakujo status` and `yakujo bench --beside` may still see.
-    "node.judges.judge": MATCH_WORKER,
-    "node.inbound.reader": "reader",
-    "node.page.serving": "page",
-    "node.api.answering": "statistics",
 }
 """The role of a node's child process, by a substring of its command line."""
 

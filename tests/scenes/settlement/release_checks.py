@@ -1,9 +1,10 @@
 """Play messages through a matching version in memory, and run the release check on what they agree."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from canonical.agreed.builder import build_agreed
+from canonical.agreed.from_messages import rebuild_trade
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.state import Entry
@@ -14,6 +15,7 @@ from canonical.release.signed_rules import TradeRules
 from canonical.result import AnyOutcome, Rejection, Result, TradeStatus
 from canonical.rules.reading import read_rules
 from canonical.rules.spread import Remainder
+from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from canonical.submission import Submission
 from node.pipeline.history.agreed_trades import states_agreement
 from scenes.trading.trades import Replica
@@ -66,3 +68,12 @@ def iter_agreements(
                 remainder=remainder,
             )
             yield Agreement(record, Evidence(result, accepted), rules)
+
+
+def rebuild_funds(
+    result: Result, submissions: Sequence[Submission], earlier: Sequence[Submission] = ()
+) -> tuple[AgreedFund, ...]:
+    """Rebuild an agreed trade's funds from its messages, with both sides' settlement details."""
+    record = rebuild_trade(result, (*earlier, *submissions))
+    assert record is not None
+    return add_settlement_details(record.funds, result, submissions, earlier)

@@ -9,13 +9,13 @@ import pytest
 from instruction_samples import assert_valid, instruction
 from lxml import etree
 from scenes.settlement.custodians import custodian_of
+from scenes.settlement.release_checks import rebuild_funds
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.amounts import Charge, Money, Price
 from canonical.message import Affirmation, Role
 from canonical.result import Result
 from canonical.security import SecurityKind
-from canonical.settlement.agreed import agreed_funds
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement, QuantityType
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
@@ -211,7 +211,7 @@ def agreed_in(currency, allocated=None):
     replica = Replica(contract="matching/5")
     result = [outcome for one in sent for outcome in replica.apply(one) if isinstance(outcome, Result)][-1]
     assert result.status == "MAGR"
-    [fund] = agreed_funds(result, sent, sent)
+    [fund] = rebuild_funds(result, sent, sent)
     return fund
 
 
