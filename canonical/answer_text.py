@@ -204,7 +204,7 @@ def shortened_text(text: str, characters_max: int = TEXT_CHARACTERS_MAX, mark: s
 
 
 def _more(left_out: int, mark: str) -> str:
-    return f" {mark} {left_out} more: see yakujo trace"
+    return f" {mark} {left_out} more: see trade history"
 
 
 def _cut(text: str, characters_max: int, mark: str) -> str:

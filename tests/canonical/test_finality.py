@@ -85,7 +85,7 @@ def test_shortened_text_cuts_between_words(text: str, room: int):
     kept = kept.removesuffix(" ") if left_out else kept.rstrip()
     assert text.startswith(kept)
     if left_out:  # parts are left out whole, and counted
-        assert left_out == f" {len(text.split('; ')) - len(kept.split('; '))} more: see yakujo trace"
+        assert left_out == f" {len(text.split('; ')) - len(kept.split('; '))} more: see trade history"
         assert text.split("; ")[: len(kept.split("; "))] == kept.split("; ")
     rest = text[len(kept) :]
     assert not (re.search(r"[0-9]$", kept) and re.match(r"[0-9]", rest))

@@ -79,7 +79,7 @@ def test_differences_that_do_not_fit_are_counted() -> None:
     """With a thousand funds in one text, the first are complete, and the rest are counted."""
     answer = build_differing_answer(1000, Role.INVESTOR)
     assert len(answer.text) <= TEXT_CHARACTERS_MAX
-    found = re.fullmatch(r"(.*) … ([0-9]+) more: see yakujo trace", answer.text)
+    found = re.fullmatch(r"(.*) … ([0-9]+) more: see trade history", answer.text)
     assert found is not None
     kept = extract_figures(found[1])
     assert kept < figures(answer)

@@ -175,7 +175,7 @@ def test_short_field_cuts_no_figure(finality: Finality) -> None:
             assert " ".join(said).endswith(text.strip())
         else:
             kept, _, left_out = said[0].partition("...")
-            assert left_out == f" {8 - kept.count('commission')} more: see yakujo trace"
+            assert left_out == f" {8 - kept.count('commission')} more: see trade history"
 
 
 @pytest.mark.parametrize("case", ["two-funds", "replacement-with-fees", "average-price-of-the-block"])
