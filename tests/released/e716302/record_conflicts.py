@@ -54,9 +54,9 @@ class HastyClients(OutageClients):
 
 def record(root: Path) -> None:
     clients = OutageClients(node := root / "sp1", shift_clock(0))
-    _create_node(clients)
+    create_node(clients)
     with Daemon(node, clients.environment) as daemon:
-        asyncio.run(_add_ssis(clients))
+        asyncio.run(add_ssis(clients))
         for lei in FIRMS.values():
             clients.run("client", "add", "custodian", node, "--custodian", "CUSTJPJT", "--institution", lei)
         clients.run("client", "activate", node, "custodian", "--yes")
@@ -68,12 +68,12 @@ def record(root: Path) -> None:
         _play_outage(clients)
         asyncio.run(_stop_with_due_work(clients, daemon))
     assert daemon.process.returncode == 0, daemon.logged()
-    assert _query(clients, MARKS), "the node has done its due work"
+    assert query(clients, MARKS), "the node has done its due work"
     (node / "test.log").unlink()
     shutil.rmtree(node / "samples")
 
 
-def _create_node(clients: OutageClients) -> None:
+def create_node(clients: OutageClients) -> None:
     (node := clients.folder).parent.mkdir()
     clients.run("init", node, "--port", str(free_ports(8)))
     with (node / "node.toml").open("a") as file:
@@ -97,7 +97,7 @@ def _create_node(clients: OutageClients) -> None:
             clients.run("user", "add", name, node, "--full-name", name, "--institution", lei, "--role", role)
 
 
-async def _add_ssis(clients: OutageClients) -> None:
+async def add_ssis(clients: OutageClients) -> None:
     """Add the SSIs of the broker and of fund F1."""
     async with open_session() as session:
         await add_ssi(*await clients.sign_in(session, "manager"), "F1")
@@ -128,7 +128,7 @@ def _play_delivered(clients: OutageClients) -> None:
         answered = (one for one in clients.read_instructions(firm) if one.quantity in statuses)
         answers = (status(one.reference, statuses[one.quantity]) for one in answered)
         clients.drop("custodian", "fin", b"".join(answers))
-    assert _query(clients, "SELECT part FROM custodian_answer ORDER BY position, part") == [0, 1, 0, 1]
+    assert query(clients, "SELECT part FROM custodian_answer ORDER BY position, part") == [0, 1, 0, 1]
 
 
 def _play_held(clients: OutageClients) -> None:
@@ -162,7 +162,7 @@ async def _stop_with_due_work(clients: OutageClients, daemon: Daemon) -> None:
 
 def _stop_at_first_mark(clients: OutageClients, daemon: Daemon) -> None:
     deadline = time.monotonic() + 60
-    while not _query(clients, MARKS) and time.monotonic() < deadline:
+    while not query(clients, MARKS) and time.monotonic() < deadline:
         time.sleep(0.02)
     daemon.process.terminate()
     daemon.process.wait(60)
@@ -203,9 +203,9 @@ def _agree_and_cancel(clients: OutageClients, trade: int) -> None:
     clients.send_fix("manager", "J", f"70=J{trade}-CANCEL 71=2 72=J{trade} 796=1 626=1 {body}")
 
 
-def _query(clients: OutageClients, query: str) -> list[object]:
+def query(clients: OutageClients, sql: str) -> list[object]:
     with closing(sqlite3.connect(f"file:{clients.folder / 'data' / STORE_FILE}?mode=ro", uri=True)) as store:
-        return [value for (value,) in store.execute(query)]
+        return [value for (value,) in store.execute(sql)]
 
 
 if __name__ == "__main__":

@@ -12,10 +12,10 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from scenes.nodes.running_node import as_data
-from scenes.releases.released_mandates import SharedCustodianClients
+from scenes.nodes.running_node import as_data, until
+from scenes.releases.released_mandates import FIRMS, SharedCustodianClients
 from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
-from scenes.releases.released_provider import shift_clock
+from scenes.releases.released_provider import calculate_net, shift_clock
 
 UNMOUNTED = "custodian.unmounted"  # in the folder `exchange`
 
@@ -65,11 +65,38 @@ class OutageClients(SharedCustodianClients):
         assert response.status == 202, response.json
 
 
-def unpack_provider(folder: Path) -> OutageClients:
+def unpack_provider(folder: Path, archive: str = "e716302/conflicts") -> OutageClients:
     """Prepare the node to run from 15:20 in Tokyo on the trade date, with its custodian's link still down."""
-    node = unpacked(RELEASED / "e716302" / "conflicts.tar.xz", folder) / "node" / "sp1"
+    node = unpacked(RELEASED / f"{archive}.tar.xz", folder) / "node" / "sp1"
     with_free_ports([node])
     # The node would create a missing folder whose path it has not recorded.
     record = node / "data" / "folders.json"
     record.write_text(re.sub(r'"/[^"]*/sp1/', f'"{node}/', record.read_text()))
     return OutageClients(node, shift_clock(20))
+
+
+def expect(clients: OutageClients, expected: dict[int, list[tuple[str, int]]]) -> None:
+    """Wait until each firm has sent exactly these messages. expected: functions and amounts, by trade."""
+
+    def read(firm: str) -> dict[int, list[tuple[str, int]]]:
+        sent = clients.read_instructions(firm)
+        return {at: [(one.function, one.amount) for one in sent if one.quantity == at] for at in expected}
+
+    def has_arrived(firm: str) -> bool:
+        return all(len(found) >= len(expected[trade]) for trade, found in read(firm).items())
+
+    until(lambda: all(map(has_arrived, FIRMS)) and clients.is_at_rest())
+    found = {firm: read(firm) for firm in FIRMS}
+    assert found == dict.fromkeys(FIRMS, expected), found
+
+
+def expect_once(clients: OutageClients, *instructed: int) -> None:
+    """Wait until each firm has sent one instruction for each of these trades."""
+    expect(clients, {trade: [("NEWM", calculate_net(trade))] for trade in instructed})
+
+
+def read_settlement(clients: OutageClients, trade: int) -> tuple[str, str]:
+    """Return the state of settlement of a trade at the broker and at the asset manager."""
+    listed = as_data("trade", "list", clients.folder, "--limit", "1000")
+    [found] = (one for one in listed if one["quantity"] == str(trade))
+    return found["broker_settlement"], found["investor_settlement"]

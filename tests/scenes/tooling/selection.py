@@ -34,7 +34,8 @@ CORE_FILES = (
     "tests/generative/test_model_custodian.py",
     "tests/matrix/test_matrix.py",
     "tests/node/core/store/test_released.py",
-    "tests/node/core/store/test_released_conflicts.py",  # the newest release's state
+    "tests/node/core/store/test_released_conflicts.py",
+    "tests/node/core/store/test_released_objections.py",  # the newest release's state
     "tests/week/test_week.py",
     "tests/whole/test_desk_truth.py",
     "tests/whole/test_docs.py",

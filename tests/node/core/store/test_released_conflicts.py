@@ -7,9 +7,15 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from scenes.nodes.running_node import Daemon, as_data, until, yakujo
+from scenes.nodes.running_node import Daemon, until, yakujo
 from scenes.releases import released_conflicts as trades
-from scenes.releases.released_conflicts import OutageClients, unpack_provider
+from scenes.releases.released_conflicts import (
+    OutageClients,
+    expect,
+    expect_once,
+    read_settlement,
+    unpack_provider,
+)
 from scenes.releases.released_mandates import FIRMS, JSON_CLIENT, build_json
 from scenes.releases.released_provider import calculate_net
 
@@ -26,30 +32,6 @@ def clients(tmp_path_factory: pytest.TempPathFactory) -> Iterator[OutageClients]
         found.unmounted.rename(found.unmounted.with_name("custodian"))
         until(found.is_at_rest)
         yield found
-
-
-def expect(clients: OutageClients, expected: dict[int, list[tuple[str, int]]]) -> None:
-    """Wait until each firm has sent exactly these messages. expected: functions and amounts, by trade."""
-
-    def read(firm: str) -> dict[int, list[tuple[str, int]]]:
-        sent = clients.read_instructions(firm)
-        return {at: [(one.function, one.amount) for one in sent if one.quantity == at] for at in expected}
-
-    def has_arrived(firm: str) -> bool:
-        return all(len(found) >= len(expected[trade]) for trade, found in read(firm).items())
-
-    until(lambda: all(map(has_arrived, FIRMS)) and clients.is_at_rest())
-    assert {firm: read(firm) for firm in FIRMS} == dict.fromkeys(FIRMS, expected)
-
-
-def expect_once(clients: OutageClients, *instructed: int) -> None:
-    expect(clients, {trade: [("NEWM", calculate_net(trade))] for trade in instructed})
-
-
-def read_settlement(clients: OutageClients, trade: int) -> tuple[str, str]:
-    listed = as_data("trade", "list", clients.folder, "--limit", "1000")
-    [found] = (one for one in listed if one["quantity"] == str(trade))
-    return found["broker_settlement"], found["investor_settlement"]
 
 
 def test_waiting_instructions_leave_once_when_the_link_is_back(clients: OutageClients):
