@@ -14,7 +14,7 @@ help:
 	@echo "make image             build a container image (BASE=IMAGE, BUILDER=buildah)"
 	@echo "make deb               build a Debian package with its bill of materials"
 	@echo "make try-deb           test its install, upgrade and purge (needs root)"
-	@echo "make try-upgrade       test upgrade and rollback (RELEASE=0.3.0, or a commit)"
+	@echo "make try-upgrade       test the upgrade from the previous release, and the way back"
 	@echo "make lock              regenerate requirements/*.txt (needs uv)"
 	@echo "make clean             remove .venv, build output and caches"
 
@@ -56,7 +56,7 @@ try-installation: bootstrap
 	@scripts/try_installation
 
 try-upgrade: bootstrap
-	@scripts/try_upgrade $(RELEASE)
+	@scripts/try_upgrade
 
 lock:
 	@scripts/lock

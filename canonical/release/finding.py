@@ -38,9 +38,8 @@ class Finding(Canonical):
 
     code: selects two texts of the message catalogue, `release_CODE` for what is missing and
     `release_CODE_remedy` for what ends the hold. values: their parameters, by name. A value "text" or
-    "variant" selects other texts. A new finding uses "variant" with the nearest old code and its parameters:
-    the firm's other providers read holds from the ledger, where release 0.5.0 fails on an unknown code, and
-    0.6.0 also on an unknown "text".
+    "variant" selects other texts. The firm's other providers read holds from the ledger, so a new code waits
+    for a capability.
     """
 
     code: str

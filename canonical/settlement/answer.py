@@ -67,7 +67,7 @@ class CustodianAnswer(Canonical):
     """One response from a custodian. about: the reference of the instruction or cancellation.
 
     takes_back: it reverses an earlier confirmation of settlement. discrepancies: as the receiving node has
-    found them. Releases up to 0.7.0 reject that field, and get `reconciliation.as_sentences` instead.
+    found them. Earlier answers have a sentence with the marker DIFFERS instead.
     """
 
     reference: Reference

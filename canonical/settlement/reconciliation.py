@@ -18,9 +18,7 @@ from canonical.currencies import MINOR_UNITS
 from canonical.depositories import is_same_depository
 from canonical.settlement.answer import (
     CustodianAnswer,
-    CustodianStatus,
     DifferingField,
-    Reason,
     SettledPart,
     Stage,
 )
@@ -89,33 +87,17 @@ def with_discrepancies(
     details: ConfirmedDetails,
     instruction: SettlementInstruction,
     scheme: str | None = None,
-    *,
-    as_fields: bool = False,
 ) -> CustodianAnswer:
     """Add to a confirmation the details in which it differs from its instruction.
 
-    scheme: the custodian's name for the scheme of the place's participant numbers. as_fields: all its readers
-    know the field `discrepancies`.
+    scheme: the custodian's name for the scheme of the place's participant numbers.
     """
     found = tuple(
         DifferingField(field=name, confirmed=_text(ours), instructed=_text(theirs))
         for name, ours, theirs in _pairs(details, instruction, scheme)
         if ours is not None and theirs is not None and ours != theirs
     )
-    answer = replace(answer, discrepancies=found or None)
-    return answer if as_fields else as_sentences(answer)
-
-
-def as_sentences(answer: CustodianAnswer) -> CustodianAnswer:
-    """Rewrite an answer's discrepancies as markers with a sentence, which every release reads."""
-    if not answer.discrepancies:
-        return answer
-    texts = (
-        f"{one.field}: confirmed {one.confirmed}, instructed {one.instructed}" for one in answer.discrepancies
-    )
-    reasons = tuple(Reason(code=Marker.DIFFERS.value, text=text) for text in texts)
-    marked = CustodianStatus(stage=Stage.FAILING, reasons=reasons)
-    return with_status(replace(answer, discrepancies=None), marked)
+    return replace(answer, discrepancies=found or None)
 
 
 def with_tolerance(

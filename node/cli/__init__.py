@@ -59,7 +59,7 @@ Evidence and repair:
     standby, relocate, rebuild                     the second host; the ledger's replicas and a new generation
                                                    of its stream
     finalize                                       makes an upgrade final
-    downgrade                                      converts the store for an earlier release
+    downgrade                                      converts the store for the previous release
 
 Trials:
     demo, bench, drill                             a sample day, benchmarks and injected faults

@@ -42,7 +42,7 @@ SECTIONS = {
         Command("node standby", "Set up a standby host from a backup", "standby"),
         Command("node takeover", "Fail over: make this standby the active host", "standby.takeover"),
         Command("node finalize", "Make an upgrade final, or keep the way back open", "finalize"),
-        Command("node downgrade", "Convert the store for an earlier release", "downgrade"),
+        Command("node downgrade", "Convert the store for the previous release", "downgrade"),
         Command("node shadow", "Compare a node with the system that it will replace", "shadow"),
         Command("node drill", "Rehearse a failure or an upgrade in a test network", "drill"),
     ),

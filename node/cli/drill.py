@@ -26,7 +26,7 @@ Program = Annotated[
     typer.Option(
         "--from",
         metavar="FOLDER",
-        help="For upgrade: the folder of the earlier release that the nodes start on.",
+        help="For upgrade: the folder of the previous release, which the nodes start on.",
     ),
 ]
 
@@ -64,7 +64,7 @@ def drill(
     if program is not None and name != "upgrade":
         raise SetupError("--from is for the drill upgrade: write `yakujo node drill upgrade --from FOLDER`")
     if program is not None and processes > 1:
-        raise SetupError("--processes cannot be used with --from: the earlier release may lack it")
+        raise SetupError("--processes cannot be used with --from")
     reports: list[stage.DrillReport] = []
     for one in [name] if name is not None else stage.DRILLS:
         folder = keep / one if keep is not None and name is None else keep

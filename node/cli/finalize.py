@@ -27,7 +27,7 @@ def finalize(
 ) -> None:
     """Make this member's upgrade final: its new protections start, and the way back closes.
 
-    Until then the node writes nothing that its earlier release would skip, and `yakujo status` lists what
+    Until then the node writes nothing that the previous release would skip, and `yakujo status` lists what
     waits. Without this command, an upgrade becomes final after five business days. Neither happens while a
     standby or an added node of the member is silent, or runs an earlier release. Run the command on the
     member's active host, while it runs. Exit code 1: the command is rejected, or not yet on the ledger.

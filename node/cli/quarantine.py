@@ -89,8 +89,6 @@ def _compare(view: StoreReader, state: Quarantine, custodian: str, file: Path) -
         raise SettingsError("\n".join(f"{file}: {one.text}" for one in error.problems)) from error
     new = after.known_as.keys() - state.known_as.keys()
     print_prose(f"Held instructions that {custodian} already has, and does not get again: {len(new):,}.")
-    if new - after.paired_with.keys():
-        print_prose("Follow and cancel them by hand: another provider of the firm runs an earlier release.")
     return after
 
 

@@ -14,7 +14,6 @@ from node.pipeline.settlement.ssi_gaps import describe_gaps
 from node.pipeline.ssis.ssi import SsiProposal, build_ssi_entry, split_details
 from node.pipeline.ssis.ssi_lists import SsiListReader, describe_unsent_numbers
 from node.pipeline.ssis.ssi_merge import SsiFunds
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import open_reader
 from node.workflow.users.roster import Roster
 
@@ -41,10 +40,6 @@ def propose_details(
             funds.identify, business_date(view.network_state.now), choices, funds.is_broker
         )
         details = reader.read_details(file)
-        has_chain = any(one.has_chain for one in details)
-        if has_chain and not supports_chains(view.connection, view.network_state, institution):
-            text = "a settlement chain needs matching/6, in force and installed at all the firm's providers"
-            raise SetupError(f"{file}: {text}: until then, state one agent and one account")
         if unknown := funds.list_unknown(details):
             make_console(stderr=True).print(
                 f"warning: nobody can approve this until these fund codes exist: {', '.join(unknown)}"

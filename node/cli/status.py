@@ -79,7 +79,9 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
 
 
 def _print_upgrade(console: Console, upgrade: PendingUpgrade) -> None:
-    console.print(f"The upgrade to {upgrade.release} is not final. These wait until it is:")
+    console.print(
+        f"The upgrade to {upgrade.release} is not final.{' These wait:' if upgrade.waiting else ''}"
+    )
     table = Table(show_header=False, box=None, padding=(0, 0, 0, 1))
     for protection in upgrade.waiting:
         table.add_row(" -", protection)

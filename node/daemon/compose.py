@@ -87,6 +87,7 @@ from node.pipeline.publishing.block_builder import make_block_builder
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.publisher import Publisher
 from node.pipeline.publishing.recovery_state import read_recovery
+from node.pipeline.publishing.suspension import is_suspended
 from node.pipeline.replica.assembly import MakeHandlers, build_replica
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -302,6 +303,7 @@ def _inbound(  # noqa: PLR0917 - the parts built by `serve`
         awaits_grant=partial(
             awaits_grant, sp=settings.sp, network_state=handlers.network_state, secrets=handlers.secrets
         ),
+        is_suspended=partial(is_suspended, state=handlers.network_state),
     )
 
 

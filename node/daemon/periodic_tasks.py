@@ -30,6 +30,7 @@ from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.publishing.suspension import list_outdated_nodes, update_suspension_alarms
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
@@ -110,6 +111,7 @@ class PeriodicTasks:
                 ("deadlines", self._remind),
                 ("custodians", self._follow_custodians),
                 ("due work", self._take_due_work),
+                ("suspension", self._report_suspension),
             ):
                 group.create_task(self._supervise(name, task), name=name)
 
@@ -161,7 +163,8 @@ class PeriodicTasks:
         monitor = ChainMonitor(self._handlers.network_state, self._handlers.secrets)
 
         def check(connection: sqlite3.Connection) -> None:
-            for entry in monitor.check(connection, self._today()):
+            may_rewind = not list_outdated_nodes(connection, self._handlers.network_state)
+            for entry in monitor.check(connection, self._today(), may_rewind=may_rewind):
                 queue_public(connection, entry)
 
         while True:
@@ -174,6 +177,12 @@ class PeriodicTasks:
             await self._store.write(partial(announce, ids=self._handlers.deferral.versions.ids))
             self._queued.set()
             await asyncio.sleep(self._pace.announce)
+
+    async def _report_suspension(self) -> None:
+        update = partial(update_suspension_alarms, state=self._handlers.network_state, sp=self._sp)
+        while True:
+            await self._store.write(update)
+            await asyncio.sleep(self._pace.look)
 
     async def _destroy_days(self) -> None:
         clean = partial(self._cleanup.run, self._pace.look)

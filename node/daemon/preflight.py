@@ -38,6 +38,7 @@ from node.consortium.watchdog.disk import find_space_shortage, measure_disk
 from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.base.cpu_quota import default_process_count
 from node.core.base.output_model import OutputModel
+from node.core.base.version import PREVIOUS_RELEASE
 from node.core.keys.files import KeyFileError, load_keys, load_next_key
 from node.core.store.file import StoreOutdatedError, connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
@@ -74,6 +75,7 @@ from node.pipeline.clients.settings_files import paths_named_in
 from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
+from node.pipeline.publishing.suspension import iter_causes, list_outdated_nodes
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 from node.pipeline.terms.counterparty_codes import describe_shadowed_firms
@@ -133,7 +135,8 @@ async def run_preflight(settings: NodeSettings, *, tries_all: bool = False) -> l
         return [*checks, _error("network", f"{error}. Keys and clients cannot be checked until then"), *rest]
     try:
         network_state = load_known_state(settings, network, FIRST_VERSION)
-        checks += [*_check_store_version(settings), *_check_markets(settings, network_state)]
+        checks += [*_check_store_version(settings), *_check_releases(settings, network_state)]
+        checks += _check_markets(settings, network_state)
     except (StoreError, NetworkError) as error:
         return [*checks, _error("data", error)]
     ending = check_calendars(network_state.now, business_date(network))
@@ -293,6 +296,16 @@ def _check_store_version(settings: NodeSettings) -> Iterator[PreflightCheck]:
         except StoreOutdatedError:
             text = "To migrate it, start the node with `yakujo run`; first resolve the other findings"
             yield _warning("data", f"{path} is the store of an earlier release. {text}")
+
+
+def _check_releases(settings: NodeSettings, state: NetworkState) -> Iterator[PreflightCheck]:
+    """Fail in a network that would suspend this release, and warn of an upgrade without a way back."""
+    if (path := settings.data_folder / STORE_FILE).exists():
+        with closing(connect_for_reading(path, FIRST_VERSION)) as connection:
+            yield from (_error(name, text) for name, text in iter_causes(connection, state, settings.sp))
+            if settings.sp in list_outdated_nodes(connection, state):
+                text = f"{settings.sp} has not made {PREVIOUS_RELEASE} final, so its upgrade is final at once"
+                yield _warning("upgrade", text)
 
 
 def _check_custodians(settings: NodeSettings, state: NetworkState) -> list[str]:

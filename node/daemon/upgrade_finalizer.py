@@ -24,6 +24,7 @@ from node.daemon.host_monitor import HostReport, host_address
 from node.daemon.reload import OperatorResult
 from node.operations.monitoring.connectivity import find_unreachable_members
 from node.pipeline.publishing.host_state import has_standby
+from node.pipeline.publishing.suspension import SUSPENDED
 from node.pipeline.publishing.upgrade_state import (
     FINAL,
     UpgradeState,
@@ -196,6 +197,9 @@ class UpgradeFinalizer:
         """Return whether the upgrade is to become final without a command."""
         if (owner := self._state.provider_of(self._sp)) != self._sp:
             return has_finalized(connection, owner)
+        # It has come from an outdated release, and suspends all nodes until it is final.
+        if not upgrade.has_way_back:
+            return not upgrade.is_final
         if upgrade.is_held or upgrade.last_open_day is None:
             return False
         return business_date(self._state.genesis) > upgrade.last_open_day
@@ -224,7 +228,8 @@ class UpgradeFinalizer:
 def forget_awaited_hosts(connection: sqlite3.Connection) -> None:
     """Drop what a host has found while it was active. A standby decides nothing about the upgrade."""
     save_awaited_hosts(connection, ())
-    sync_alarms(connection, _ALARM, {})
+    for prefix in (_ALARM, SUSPENDED):
+        sync_alarms(connection, prefix, {})
 
 
 def _list_awaited(upgrade: UpgradeState, hosts: dict[str, AwaitedHost]) -> list[AwaitedHost]:

@@ -224,9 +224,7 @@ def named(**codes) -> dict:
 )
 def test_the_details_in_which_a_confirmation_differs(instructed, confirmed, faults):
     details = ConfirmedDetails.model_validate_json(json.dumps(confirmed))
-    found = with_discrepancies(
-        answer("100"), details, replace(PURCHASE, **instructed), "CBFR", as_fields=True
-    )
+    found = with_discrepancies(answer("100"), details, replace(PURCHASE, **instructed), "CBFR")
     assert [fault.field for fault in found.discrepancies or ()] == faults.split()
 
 

@@ -46,7 +46,7 @@ def test_each_table_is_declared_with_its_client_column(store):
     for name, table in TABLES.items():
         columns = {row[1] for row in run(store, f"PRAGMA table_info({name})")}
         assert table.has_client == ("client" in columns), name
-        assert {*table.archive_key, *(table.added_columns or ())} <= {*columns, "rowid"}, name
+        assert {*table.archive_key} <= {*columns, "rowid"}, name
         parents = {row[2] for row in run(store, f"PRAGMA foreign_key_list({name})")}
         assert parents <= set(list(TABLES)[: list(TABLES).index(name)]), name
 

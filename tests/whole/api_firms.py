@@ -29,11 +29,11 @@ from canonical.trade import SettlementSide
 from node.consortium.network.loader import load_network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
+from node.core.base.version import PREVIOUS_RELEASE
 from node.core.store.store import STORE_FILE
 
 RULES = {"agreeing": OPEN_FIGURES}
 NAMES = {BROKER: "broker", MANAGER: "manager"}
-RELEASE = "596df27c6"  # 0.8.0
 
 
 class Firms:
@@ -137,7 +137,7 @@ class Firms:
             assert found == (states, expected), (lei, found)
 
 
-def build_earlier_program(release: str = RELEASE) -> str:
+def build_earlier_program(release: str = PREVIOUS_RELEASE) -> str:
     """Return the `yakujo` command of an earlier release."""
     command = [CONF.parent / "scripts/earlier_release", release]
     made = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -9,7 +9,14 @@ from typing import Any
 
 import pytest
 from scenes.nodes.running_node import Daemon, as_data, until, yakujo
-from scenes.releases.released_nodes import MOVES_ON, RELEASED, missing, unpacked, with_free_ports
+from scenes.releases.released_nodes import (
+    MOVES_ON,
+    RELEASED,
+    missing,
+    unpacked,
+    vote_for_new_messages,
+    with_free_ports,
+)
 
 from node.consortium.setup.node_folder import NODE_FILE
 from node.core.store.store import STORE_FILE, close_store, open_store
@@ -65,6 +72,7 @@ def test_a_released_node_archives_its_past_while_it_serves_clients(release: str,
     (folder / NODE_FILE).write_text(f'{settings}\n[old_days]\nfolder = "old"\n')
     with Daemon(folder, program=(sys.executable, "-c", AT_NIGHT)) as daemon:
         until(lambda: any((folder / "old").glob("*.sealed")))
+        vote_for_new_messages(folder)
         daemon.drop(last_fund.parent.name, last_fund)
         until(lambda: count(folder, DELIVERED) > answers)
         until(lambda: len(as_data("trade", "list", folder, "--status", "MAGR")) == 2)

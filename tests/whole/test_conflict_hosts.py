@@ -1,6 +1,5 @@
-"""Conflicts with real daemons: a killed provider, a firm's move, and members that run earlier releases."""
+"""Conflicts with real daemons: a killed provider, a firm's move, and a member on the previous release."""
 
-import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack
 from pathlib import Path
@@ -11,7 +10,7 @@ from api_firms import NAMES, RULES, Firms, build_earlier_program
 from consortium import BROKER, MANAGER, SERVED, Consortium, done, level
 from scenes.nodes.api_scene import api_node
 from scenes.nodes.running_node import until
-from scenes.trading.contradicted_trades import CANCELLED_FIRST, list_quantities, read_conflicts
+from scenes.trading.contradicted_trades import CANCELLED_FIRST, list_quantities
 from two_nodes import NEW, OLD, TwoNodes
 
 from node.consortium.setup.settings import load_settings
@@ -27,14 +26,13 @@ def stack() -> Iterator[ExitStack]:
 
 
 def start_providers(root: Path, stack: ExitStack, programs: Mapping[str, str]) -> Firms:
-    """Run three members. programs: the `yakujo` of those on an earlier release."""
+    """Run three members. programs: the `yakujo` of those on the previous release."""
     network = Consortium(root)
-    version = {"contract": "matching/8"} if programs else {}  # the newest that they have
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], **version)
+    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)
-    firms.connect(MANAGER, **{} if "sp2" in programs else {"affirmations": "automatic"})
+    firms.connect(MANAGER, affirmations="automatic")
     for sp in SERVED:
         if sp in programs:
             network.daemons[sp].program = (programs[sp],)
@@ -105,47 +103,8 @@ def test_a_move_keeps_holds_items_and_answers(tmp_path: Path, stack: ExitStack):
     done("ledger", "audit", network.folder(NEW))
 
 
-@pytest.fixture(scope="module")
-def earlier_program() -> str:
-    return build_earlier_program()
-
-
-@pytest.mark.parametrize(("firm", "other"), [(MANAGER, BROKER), (BROKER, MANAGER)], ids=["manager", "broker"])
-def test_beside_an_earlier_release_a_node_holds_its_own_side(
-    tmp_path: Path, stack: ExitStack, earlier_program: str, firm: str, other: str
-):
-    """The firm's second provider, sp3, runs the earlier release too."""
-    earlier = ("sp1" if other == BROKER else "sp2", "sp3")
-    stack.enter_context(patch.dict(SERVED, sp3=(firm,)))
-    firms = start_providers(tmp_path, stack, dict.fromkeys(earlier, earlier_program))
-
-    def run_earlier(*arguments: str | Path) -> str:
-        ended = subprocess.run([earlier_program, *arguments], capture_output=True, text=True, check=False)
-        assert ended.returncode == 0, ended.stdout + ended.stderr
-        return ended.stdout
-
-    firms.play(1, CANCELLED_FIRST)
-    firms.expect({1: "held"}, only=firm)
-    firms.expect({}, 1, only=other)
-    assert "earlier release" in read_conflicts(firms.get(firm, "/v1/queue"))[1]["note"]["en"]
-    until(lambda: len(firms.rows("sp3", "SELECT 1 FROM hold")) == 2)
-    assert "F1: incomplete, held" in run_earlier("trade", "history", "CONFIRM-1", tmp_path / "sp3")
-
-    firms.answer(1, firm)
-    firms.expect({}, 1)
-    until(lambda: firms.rows("sp3", "SELECT 1 FROM deed") and not firms.rows("sp3", "SELECT 1 FROM hold"))
-    assert "confirm_figures" in run_earlier("trade", "history", "CONFIRM-1", tmp_path / "sp3")
-    for sp in SERVED:
-        until(lambda sp=sp: firms.rows(sp, "SELECT 1 FROM clearance WHERE is_answer"))
-        assert firms.rows(sp, "SELECT DISTINCT finality FROM decided") == [("final",)]
-        assert firms.rows(sp, "SELECT 1 FROM set_aside UNION ALL SELECT 1 FROM hold") == []
-    for sp in earlier:  # a node that starts first waits for its routes
-        assert firms.rows(sp, "SELECT text FROM alarm WHERE cleared IS NULL AND key <> 'routes'") == []
-    assert firms.get(other, "/v1/queue")["items"] == []
-
-
-def test_a_broker_on_release_0_9_0_follows_both_answers(tmp_path: Path, stack: ExitStack):
-    firms = start_providers(tmp_path, stack, {"sp1": build_earlier_program("e716302a3")})
+def test_a_broker_on_the_previous_release_follows_both_answers(tmp_path: Path, stack: ExitStack):
+    firms = start_providers(tmp_path, stack, {"sp1": build_earlier_program()})
 
     def expect(held: list[int], *instructed: int) -> None:
         firms.expect(dict.fromkeys(held, "held"), *instructed, only=MANAGER)
@@ -158,11 +117,6 @@ def test_a_broker_on_release_0_9_0_follows_both_answers(tmp_path: Path, stack: E
     expect([1, 2])
     firms.answer(1, act="another_trade")
     expect([2], 1)
-    # The broker's provider would take that answer for the trade's own allocation too.
-    acts = firms.get(MANAGER, "/v1/trades/CONFIRM-2/acts")["further_acts"]
-    assert [(one["act"], len(one["answers"])) for one in acts if one.get("answers")] == [
-        ("confirm_figures", 2)
-    ]
     firms.answer(2)
     expect([], 1, 2)
     assert firms.rows("sp1", "SELECT text FROM alarm WHERE cleared IS NULL AND key <> 'routes'") == []

@@ -21,8 +21,8 @@ def test_a_network_goes_over_to_another_contract_under_load() -> None:
 
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(not EARLIER_RELEASE, reason="`make try-upgrade` plays it: it takes minutes")
-def test_nodes_of_an_earlier_release_are_upgraded_one_after_the_other() -> None:
+def test_nodes_of_the_previous_release_are_upgraded_one_after_the_other() -> None:
     """Nothing is lost or delivered twice during the upgrade, nor by the node that is rolled back."""
     report = held("upgrade", seconds=10, program=Path(str(EARLIER_RELEASE)))
     assert count_events(report, "to change the store's tables") == 3
-    assert count_events(report, "for `yakujo restore`") == 1
+    assert count_events(report, "for `yakujo node downgrade`") == 1

@@ -1,4 +1,4 @@
-"""Three members upgrade from the real 0.9.0. One forgets its standby, which then takes over in a close."""
+"""Three members upgrade from the previous release. One forgets its standby, which takes over in a close."""
 
 import asyncio
 import re
@@ -28,11 +28,9 @@ def succeeds(program: str, *arguments: str | Path) -> bool:
 
 
 def start_members(root: Path, stack: ExitStack, server: Sshd, earlier: str) -> Firms:
-    """Run all hosts on 0.9.0. The manager's provider, sp2, has the standby `b`."""
+    """Run all hosts on the previous release. The manager's provider, sp2, has the standby `b`."""
     network = Consortium(root)
-    network.found(
-        relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], contract="matching/8"
-    )
+    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)
@@ -68,11 +66,10 @@ def upgrade_all_but_the_standby(network: Consortium) -> None:
         hosts[sp].wait_until_it_runs()
     for sp in ("sp1", "sp3"):
         until(lambda sp=sp: succeeds(YAKUJO, "node", "finalize", root / sp))
-    until(lambda: "b runs 0.9.0 or earlier" in yakujo("node", "finalize", root / "sp2").stderr)
-    until(lambda: as_data("status", root / "sp2")["host"]["other_release"] == "0.9.0 or earlier")
+    until(lambda: "b runs 0.10.0" in yakujo("node", "finalize", root / "sp2").stderr)
+    until(lambda: as_data("status", root / "sp2")["host"]["other_release"] == "0.10.0")
     shown = yakujo("status", root / "sp2").stdout
-    assert "b, release 0.9.0 or earlier" in shown
-    assert "withdrawing an outdated instruction" in shown
+    assert "b, release 0.10.0" in shown
     assert "reload --from-active" not in shown
     assert "have voted for" not in shown
 
@@ -83,10 +80,11 @@ def close_while_the_link_is_down(firms: Firms, cancelled: int, objected: int, un
     until(lambda: len(firms.rows("sp2", WAITING)) == 6)
     cancel(firms, cancelled)
     firms.play(objected, "reject")
+    until(lambda: len(firms.rows("sp2", WAITING)) == 2)
 
 
 def test_the_upgrade_waits_for_it_and_its_takeover_loses_and_doubles_nothing(tmp_path: Path):
-    server, earlier = Sshd(tmp_path / "custodian"), build_earlier_program("0.9.0")
+    server, earlier = Sshd(tmp_path / "custodian"), build_earlier_program()
     with ExitStack() as stack:
         firms = start_members(tmp_path, stack, server, earlier)
         hosts = firms.network.daemons
@@ -94,17 +92,16 @@ def test_the_upgrade_waits_for_it_and_its_takeover_loses_and_doubles_nothing(tmp
 
         close_while_the_link_is_down(firms, CANCELLED, OBJECTED, UNCHANGED)
         asyncio.run(server.start())
-        expect(server, list_quantities(CANCELLED, UNCHANGED), list_quantities(CANCELLED))
-        until(lambda: "yakujo node finalize" in str(as_data("status", tmp_path / "sp2")["alarms"]))
+        expect(server, list_quantities(UNCHANGED), [])
         firms.answer(OBJECTED)
-        expect(server, list_quantities(CANCELLED, OBJECTED, UNCHANGED), list_quantities(CANCELLED))
+        expect(server, list_quantities(OBJECTED, UNCHANGED), [])
 
         until(lambda: not firms.rows("sp2", WAITING))
         server.kill()
         close_while_the_link_is_down(firms, LATER_CANCELLED, LATER_OBJECTED, LATER_UNCHANGED)
-        until(lambda: len(firms.rows("b", WAITING)) == len(firms.rows("sp2", WAITING)) == 8)
+        until(lambda: len(firms.rows("b", WAITING)) == len(firms.rows("sp2", WAITING)) == 2)
         assert as_data("status", tmp_path / "sp2")["upgrade"]["awaited_hosts"] == [
-            {"host": "b", "release": "0.9.0 or earlier"}
+            {"host": "b", "release": "0.10.0"}
         ]
         hosts["sp2"].kill()
         until(lambda: succeeds(earlier, "node", "takeover", tmp_path / "b"))
@@ -112,8 +109,8 @@ def test_the_upgrade_waits_for_it_and_its_takeover_loses_and_doubles_nothing(tmp
         asyncio.run(server.start())
         firms.at[MANAGER] = "b"
         firms.play(LAST, AGREED)  # a further message would leave before this one
-        # Release 0.9.0 holds nothing for an objection.
-        expect(server, list_quantities(*range(1, LAST + 1)), list_quantities(CANCELLED, LATER_CANCELLED))
+        sound = list_quantities(OBJECTED, UNCHANGED, LATER_UNCHANGED, LAST)
+        expect(server, sound, [])
         assert "ledger_entry_skipped" not in hosts["b"].logged()
         assert firms.rows("b", "SELECT 1 FROM set_aside") == []
         assert firms.rows("b", "SELECT DISTINCT finality FROM decided") == [("final",)]
@@ -124,5 +121,5 @@ def test_the_upgrade_waits_for_it_and_its_takeover_loses_and_doubles_nothing(tmp
         hosts["b"].start()
         until(lambda: succeeds(YAKUJO, "node", "finalize", tmp_path / "b"))
         until(lambda: as_data("status", tmp_path / "sp2")["upgrade"] is None)
-        expect(server, list_quantities(*range(1, LAST + 1)), list_quantities(CANCELLED, LATER_CANCELLED))
+        expect(server, sound, [])
     done("ledger", "audit", tmp_path / "b")

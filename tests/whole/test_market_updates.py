@@ -4,15 +4,14 @@ import json
 import re
 import shlex
 import subprocess
-from contextlib import ExitStack
 from datetime import date, time
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 from api_firms import build_earlier_program
-from consortium import CONF, SERVED, Consortium, done, level
-from scenes.nodes.running_node import YAKUJO, Daemon, as_data, free_ports, until, yakujo
+from consortium import done
+from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.consortium.setup.settings import load_settings
 from node.consortium.setup.shipped_markets import with_shipped_markets
@@ -65,63 +64,12 @@ def test_a_lone_provider_adopts_the_new_markets(earlier: str, tmp_path: Path):
     with Daemon(node):
         status = yakujo("status", node)
         assert (status.returncode, find_command(status.stdout)) == (0, find_command(checked.stdout))
-        until(lambda: "upgrade is not final" in str(as_data("status", node)["market_notices"]))
-        done("node", "finalize", node)
         settings.write_text(f'ignore_shipped = ["Norway"]\n{settings.read_text()}')
         done(*find_command(checked.stdout), "--wait", "120")
         assert list_new(node) == NEW - {"Norway"}
         assert as_data("status", node)["market_notices"] == []
         assert "markets" not in yakujo("check", node).stdout
         assert "has every update" in done(*find_command(checked.stdout))
-
-
-def test_members_adopt_them_while_one_still_runs_the_earlier_release(earlier: str, tmp_path: Path):
-    network = Consortium(tmp_path)
-    with patch("node.consortium.setup.shipped_markets.get_shipped_folder") as folder:
-        folder.return_value = Path(earlier).parents[2] / "conf" / "markets"
-        plan = with_shipped_markets({"contract": "matching/8"})  # the earlier release's newest
-    network.found(**plan)
-    sp1, sp2, sp3 = map(network.folder, SERVED)
-    network.daemons["sp3"].program = (earlier,)
-    with ExitStack() as stack:
-        for sp in SERVED:
-            network.daemons[sp].start()
-            stack.callback(network.daemons[sp].end)
-        for sp in SERVED:
-            network.daemons[sp].wait_until_it_runs()
-        level(network, "sp1", "sp2")
-
-        assert "repeat this once calendar OSLO has its votes" in follow_notice(sp1)
-        assert "waits for the other members' votes" in follow_notice(sp1)
-        for node in (sp2, sp1):
-            level(network, "sp1", "sp2")
-            assert "sp3 ignores the holidays of a bond's currency" in follow_notice(node)
-        alone = yakujo("propose", "master-data", CONF / "markets" / "international.toml", sp1)
-        assert (alone.returncode != 0, "wait for the upgrade" in " ".join(alone.stderr.split())) == (
-            True,
-            True,
-        )
-        listing = [earlier, "network", "decisions", sp3]
-        until(
-            lambda: (
-                subprocess.run(listing, capture_output=True, text=True, check=True).stdout.count("OSLO") > 2
-            )
-        )
-        assert list_new(sp1) == NEW - {"International"}
-        assert "because the release of sp3 ignores" in as_data("status", sp1)["market_notices"][-1]
-
-        last = network.daemons["sp3"]
-        last.end()
-        last.program = (YAKUJO,)
-        last.start()
-        last.wait_until_it_runs()
-        until(lambda: yakujo("node", "finalize", sp3).returncode == 0)
-        until(lambda: "market International for" in follow_notice(sp3))
-        level(network, *SERVED)
-        follow_notice(sp1)
-        level(network, *SERVED)
-        assert [list_new(one) for one in (sp1, sp2, sp3)] == [NEW] * 3
-        assert as_data("status", sp2)["market_notices"] == []
 
 
 def test_an_update_of_a_cycle_and_of_holidays_keeps_the_rest(tmp_path: Path):

@@ -4,10 +4,9 @@ import asyncio
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
-from api_firms import RULES, Firms, build_earlier_program
+from api_firms import RULES, Firms
 from consortium import BROKER, MANAGER, SERVED, Consortium, done, level
 from custodian_outage import AGREED, cancel, change, expect
 from scenes.nodes.running_node import until
@@ -27,11 +26,10 @@ def stack() -> Iterator[ExitStack]:
         yield made
 
 
-def start_providers(root: Path, stack: ExitStack, server: Sshd, **programs: str) -> Firms:
-    """Run three members. The manager's custodian is on `server`. programs: those of an earlier release."""
+def start_providers(root: Path, stack: ExitStack, server: Sshd) -> Firms:
+    """Run three members. The manager's custodian is on `server`."""
     network = Consortium(root)
-    version = {"contract": "matching/8"} if programs else {}  # the newest that they have
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], **version)
+    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)
@@ -40,8 +38,6 @@ def start_providers(root: Path, stack: ExitStack, server: Sshd, **programs: str)
     edit(root / "sp2/clients/manager-custodian.toml", link=link, confirms_cancellations=False)
     stack.callback(server.kill)
     for sp in SERVED:
-        if sp in programs:
-            network.daemons[sp].program = (programs[sp],)
         network.daemons[sp].start()
         stack.callback(network.daemons[sp].end)
     for sp in SERVED:
@@ -77,14 +73,3 @@ def test_the_custodian_gets_only_the_right_instructions_after_a_kill(tmp_path: P
     assert firms.get(MANAGER, "/v1/queue")["items"] == []
     level(firms.network, *SERVED)
     done("ledger", "audit", firms.network.folder("sp2"))
-
-
-def test_beside_release_0_9_0_an_instruction_leaves_with_its_cancellation(tmp_path: Path, stack: ExitStack):
-    """The manager's second provider, sp3, would take a withdrawn instruction for live."""
-    server, earlier = Sshd(tmp_path / "custodian"), build_earlier_program("e716302a3")
-    stack.enter_context(patch.dict(SERVED, sp3=(MANAGER,)))
-    firms = start_providers(tmp_path, stack, server, sp3=earlier)
-    agree_and_wait(firms, CANCELLED, UNCHANGED)
-    cancel(firms, CANCELLED)
-    asyncio.run(server.start())
-    expect(server, list_quantities(CANCELLED, UNCHANGED), list_quantities(CANCELLED))

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from scenes.nodes.running_node import Daemon, as_data, until, yakujo
-from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
+from scenes.releases.released_nodes import RELEASED, unpacked, vote_for_new_messages, with_free_ports
 from scenes.releases.released_surface import lacking
 
 TYPED = (RELEASED / "typed.txt").read_text(encoding="utf-8").splitlines()
@@ -29,6 +29,7 @@ def release(
         client.write_text(own, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     with Daemon(tmp_path / "node") as daemon:
+        vote_for_new_messages(tmp_path / "node")
         for message in sorted(RELEASED.glob("messages/after/*/*"), key=lambda path: path.name):
             daemon.drop(message.parent.name, message)
         until(lambda: {"A20261120-1", "A20261120-7"} <= agreed())

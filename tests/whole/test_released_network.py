@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from scenes.nodes.running_node import YAKUJO
-from scenes.releases.released_nodes import MOVES_ON, missing, unpacked, with_free_ports
+from scenes.releases.released_nodes import MOVES_ON, missing, unpacked, vote_for_new_messages, with_free_ports
 
 from node.trials.demo import Demo
 from node.trials.demo.ledger_view import check_ledger_roots
@@ -45,6 +45,7 @@ async def test_a_released_network_goes_on_where_it_was(releases: list[Path], tmp
                 assert list(missing(_read_recorded(release, sp, "trades"), trades)) == []
                 stats = await _printed("stats", network / sp)
                 assert list(missing(_read_recorded(release, sp, "stats"), stats, MOVES_ON)) == []
+            await asyncio.to_thread(vote_for_new_messages, network / "sp1", network / "sp2")
             await demo.play()
             await demo.wait_for_progress(1.0)
             for sp in PROVIDERS:

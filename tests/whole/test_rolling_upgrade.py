@@ -1,9 +1,8 @@
-"""Real daemons upgrade from release 0.9.0, go back to it with `downgrade --to`, and upgrade again."""
+"""Real daemons upgrade from the previous release, go back to it, and upgrade again."""
 
 import hashlib
 import json
 import re
-import shutil
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -15,18 +14,26 @@ from pathlib import Path
 
 import pytest
 from api_firms import NAMES, RULES, Firms, build_earlier_program
-from consortium import BROKER, CONF, MANAGER, SERVED, Consortium, done, level
+from consortium import BROKER, MANAGER, SERVED, Consortium, done, level
 from scenes.nodes.guest_scene import CHECKER, LEI, MAKER, new_guest
 from scenes.nodes.running_node import YAKUJO, as_data, until, yakujo
 from scenes.nodes.scene import running
 from scenes.settlement.instructed_custodians import status
 from scenes.stores.archiving import Archiver, count_live
-from scenes.trading.contradicted_trades import CANCELLED_FIRST, SOUND, TwoProviders, list_quantities
+from scenes.trading.contradicted_trades import (
+    CANCELLED_FIRST,
+    MISCORRECTED,
+    SOUND,
+    TwoProviders,
+    list_quantities,
+)
 from two_nodes import NEW, NODES, OLD, TwoNodes, edit
 
 from adapters.clock import epoch_microseconds
 from canonical.identifiers import FundAccount
 from node.core.store import raw_table
+from node.core.store.file import StoreDowngradedError, open_store
+from node.operations.recovery.restore import restore_store
 from node.operations.upgrade.rollback import roll_back
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.funds.records import Fund
@@ -44,11 +51,26 @@ store = file.open_store(path)
 assert list(decrypted_table.submissions_of(store, sys.argv[2]))
 file.close_store(store, path)
 """
+LEAVE_STUB = """
+import sys
+from pathlib import Path
+from node.operations.recovery.downgrade import downgrade
+downgrade(Path(sys.argv[1]))
+"""
+REVERT = """
+import sys
+from pathlib import Path
+from node.core.store import file, reversal
+path = Path(sys.argv[1])
+store = file.open_store(path)
+reversal.revert_tables(store)
+file.close_store(store, path)
+"""
 
 
 @pytest.fixture(scope="module")
 def earlier() -> str:
-    return build_earlier_program("0.9.0")
+    return build_earlier_program()
 
 
 def start(network: Consortium, sp: str, program: str) -> None:
@@ -157,10 +179,10 @@ def admit_guest(firms: Firms) -> str:
     return update.guest.id
 
 
-def start_members(root: Path, stack: ExitStack, program: str) -> Firms:
+def start_members(root: Path, stack: ExitStack, program: str, **plan: str) -> Firms:
     network = Consortium(root)
     relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
-    network.found(relationships=relationships, contract="matching/8")  # the earlier release's newest
+    network.found(relationships=relationships, **plan)
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     for lei in firms.at:
@@ -187,6 +209,7 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
                 checks = as_data("check", network.folder(sp))  # beside the running earlier release
                 network.daemons[sp].end()
                 start(network, sp, YAKUJO)
+            assert [one for one in checks if one["verdict"] == "error"] == []
             return [one["verdict"] for one in checks if one["subject"] == "recent work"]
 
         assert upgrade("sp1") == upgrade("sp2") == ["ok"]
@@ -196,7 +219,7 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
 
         with traffic.flowing():
             network.daemons["sp1"].end()
-            assert done("node", "downgrade", folder, "--to", earlier).count(", fund F") == 2
+            done("node", "downgrade", folder, "--to", earlier)
             start(network, "sp1", earlier)
             traffic.trade_with_guest()
         firms.answer(HELD)
@@ -218,11 +241,45 @@ def test_three_members_with_a_guest_lose_nothing_and_send_nothing_twice(tmp_path
             assert firms.rows(sp, "SELECT 1 FROM set_aside UNION ALL SELECT 1 FROM hold") == []
         level(network, *SERVED)
         done("ledger", "audit", folder)
-        network.daemons["sp3"].end()
-        assert "answers are packed on the ledger" in refuse(tmp_path / "sp3")
         print(
             f"trades: {len(traffic.with_manager)} with the manager, {len(traffic.with_guest)} with the guest"
         )
+
+
+def test_members_that_upgrade_beside_release_0_9_0_wait_for_it_and_lose_nothing(tmp_path: Path, earlier: str):
+    """sp1 skips 0.10.0, sp2 takes it on the way, and sp3 is last."""
+    with ExitStack() as stack:
+        firms = start_members(tmp_path, stack, build_earlier_program("0.9.0"), contract="matching/8")
+        network = firms.network
+
+        def upgrade(sp: str, program: str) -> None:
+            network.daemons[sp].end()
+            start(network, sp, program)
+
+        def list_outdated() -> str:
+            checked = yakujo("check", tmp_path / "sp1", "--json")
+            errors = " ".join(one["text"] for one in json.loads(checked.stdout) if one["verdict"] == "error")
+            assert bool(checked.returncode) == bool(errors)
+            return "".join(re.findall(r"final: (.*?)\.", errors))
+
+        firms.play(1, SOUND)
+        firms.play(2, "allocate")
+        assert list_outdated() == "sp2, sp3"
+        upgrade("sp1", YAKUJO)
+        firms.reach(BROKER).submit(firms.messages.write(2, "confirm")[1])
+        upgrade("sp2", earlier)
+        upgrade("sp3", YAKUJO)
+        until(lambda: list_outdated() == "sp2")
+        until(lambda: "final: sp2." in str(as_data("status", tmp_path / "sp1")["alarms"]))
+        assert firms.rows("sp1", "SELECT client FROM raw WHERE state = 'stored'") == [("broker-desk",)]
+
+        subprocess.run([earlier, "node", "finalize", tmp_path / "sp2"], check=True)
+        until(lambda: firms.rows("sp2", "SELECT 1 FROM reference WHERE reference = 'CONFIRM-2'"))
+        firms.play(2, "affirm")
+        firms.expect({}, 1, 2)
+        assert list_outdated() == ""
+        until(lambda: "suspended" not in str(as_data("status", tmp_path / "sp1")["alarms"]))
+        done("ledger", "audit", tmp_path / "sp1")
 
 
 def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: str):
@@ -232,19 +289,7 @@ def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: st
         network.daemons[OLD].end()
         folder = network.folder(OLD)
         assert "--to" in refuse(folder)
-        assert "is not release 0.9.0" in refuse(folder, "--to", YAKUJO)
-
-        file = folder / "node.toml"
-        before = file.read_text()
-        edit(file, ignore_shipped=["Norway"])
-        assert re.search(
-            f"0.9.0 finds an error in settings: {file}.*ignore_shipped", refuse(folder, "--to", earlier)
-        )
-        file.write_text(before)
-        shutil.copytree(CONF.parent / "mappings/fix44", tmp_path / "own")
-        edit(folder / "clients/broker-files.toml", mappings="../../own")  # these have `[[objects]]`
-        assert "0.9.0 finds an error in client broker-files" in refuse(folder, "--to", earlier)
-        shutil.copytree(Path(earlier).parents[2] / "mappings/fix44", tmp_path / "own", dirs_exist_ok=True)
+        assert "is not release 0.10.0" in refuse(folder, "--to", YAKUJO)
 
         for sp in NODES:
             network.daemons[sp].end()
@@ -263,7 +308,7 @@ def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: st
 
 
 async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tmp_path: Path, earlier: str):
-    firms = TwoProviders(tmp_path, instructs=False, contract="matching/8")
+    firms = TwoProviders(tmp_path, instructs=False)
     node = firms.scene.sp1
     archiver = Archiver(node)
     async with running(firms.scene):
@@ -273,8 +318,38 @@ async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tm
         await archiver.archive()
         await node.stop()
         assert count_live(node, "said") == 1
-        roll_back(node.settings, node.network, (), list)
+        roll_back(node.settings, node.network, list)
         command = [Path(earlier).with_name("python"), "-I", "-c", RECALL, node.folder / "yakujo.db", source]
         subprocess.run(command, check=True)  # noqa: ASYNC221 - the other nodes are idle
         await node.start()
         assert (count_live(node, "said"), count_live(node, "journal")) == (4, 4)
+
+
+async def test_a_store_that_0_10_0_has_converted_for_0_9_0_gets_its_objections_back(tmp_path: Path):
+    firms, python = TwoProviders(tmp_path), Path(build_earlier_program("0.10.0")).with_name("python")
+    node = firms.scene.sp2
+    async with running(firms.scene):
+        await firms.play(1, MISCORRECTED)
+        await node.stop()
+        journal = node.rows("SELECT * FROM journal ORDER BY position")
+        subprocess.run([python, "-I", "-c", REVERT, node.folder / "yakujo.db"], check=True)  # noqa: ASYNC221 - as above
+        assert node.rows("SELECT DISTINCT json_array_length(entry) FROM journal") == [(8,)]
+        await node.start()
+        assert node.rows("SELECT * FROM journal ORDER BY position") == journal
+        await firms.expect({1: "held"})
+
+
+async def test_a_store_that_0_10_0_has_converted_for_any_release_is_restored(tmp_path: Path):
+    firms, python = TwoProviders(tmp_path), Path(build_earlier_program("0.10.0")).with_name("python")
+    node, query = firms.scene.sp2, "SELECT origin, bytes FROM raw ORDER BY id"
+    async with running(firms.scene):
+        await firms.play(1, SOUND)
+        await node.stop()
+        received = node.rows(query)
+        subprocess.run([python, "-I", "-c", LEAVE_STUB, node.folder], check=True)  # noqa: ASYNC221 - as above
+        with pytest.raises(StoreDowngradedError, match="node replace-store"):
+            open_store(node.folder / "yakujo.db")
+        restore_store(node.folder)
+        await node.start()
+        await firms.expect({}, 1)
+        assert node.rows(query) == received

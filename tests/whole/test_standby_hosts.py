@@ -1,13 +1,10 @@
 """A member's standby with real daemons and nats-servers: set up, frozen host, takeover, return."""
 
 import asyncio
-import json
 import os
 import re
-import shutil
 import signal
-import subprocess
-from contextlib import ExitStack, closing, suppress
+from contextlib import closing, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -17,13 +14,10 @@ from consortium import BROKER, SERVED, Consortium, done, running
 from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 from scenes.page.page_browser import Browser
 
-from node.trials.demo.program import find_program
-from node.trials.drill.release_setup import found_providers
 from node.workflow.users.passwords import hash_password
 
 pytestmark = pytest.mark.timeout(300)  # four daemons, and each command is a process of its own
 
-EARLIER_RELEASE = os.environ.get("YAKUJO_EARLIER_RELEASE")
 PASSWORD = "correct horse battery staple"
 PRIMARY = '\n[standby]\nhost = "a"\nprimary = true\n'
 
@@ -165,41 +159,6 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
 
 def found_at(host: Daemon) -> list[str]:
     return [row["status"] for row in as_data("trade", "list", host.folder)]
-
-
-@pytest.mark.skipif(not EARLIER_RELEASE, reason="set YAKUJO_EARLIER_RELEASE: scripts/earlier_release 0.3.0")
-def test_there_is_no_takeover_while_a_member_runs_an_earlier_release(tmp_path: Path):
-    """The member on the earlier release would go on accepting the old host's blocks."""
-    old = find_program(Path(str(EARLIER_RELEASE)))
-    sp1, sp2, sp3 = (provider.folder for provider in asyncio.run(found_providers(old, tmp_path)))
-    standby = shutil.copytree(sp1, tmp_path / "b")
-    text = (sp1 / "node.toml").read_text()
-    (sp1 / "node.toml").write_text(text + PRIMARY)
-    text = re.sub(r"(?<=_port = )\d+", lambda _: str(free_ports(1)), text)
-    (standby / "node.toml").write_text(text + '\n[standby]\nhost = "b"\nprimary = false\n')
-    shutil.rmtree(standby / "clients")
-    members = (Daemon(sp1), Daemon(sp2), Daemon(sp3, program=old.command))
-    with ExitStack() as stack:
-        for daemon in (*members, Daemon(standby)):
-            daemon.start()
-            stack.callback(daemon.end)
-        for daemon in members:
-            daemon.wait_until_it_runs()
-        until(
-            lambda: "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp1)
-        )
-        assert "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp2)
-        until(lambda: "yakujo propose takeover" in refusal("node", "takeover", standby))
-
-        def roots() -> set[str]:
-            of_old = subprocess.run([*old.command, "status", "--json", sp3], capture_output=True, check=False)
-            return {
-                one["root"]
-                for one in (json.loads(of_old.stdout), as_data("status", sp1), as_data("status", sp2))
-            }
-
-        until(lambda: len(roots()) == 1)
-        assert (host_of(members[0])["role"], host_of(members[0])["epoch"]) == ("active", 0)
 
 
 def refusal(*command: str | Path) -> str:

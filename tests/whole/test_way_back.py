@@ -1,4 +1,4 @@
-"""Real daemons upgrade from 0.9.0, run a close, go back, and upgrade again. Custodians' bytes judge it."""
+"""Real daemons upgrade, run a close, go back, and upgrade again. Custodians' bytes judge it."""
 
 import re
 import subprocess
@@ -13,7 +13,7 @@ from unittest.mock import patch
 import pytest
 from api_firms import NAMES, RULES, Firms, build_earlier_program
 from consortium import BROKER, MANAGER, SERVED, Consortium, done
-from scenes.nodes.running_node import YAKUJO, until, yakujo
+from scenes.nodes.running_node import YAKUJO, until
 from scenes.settlement.instructed_custodians import status
 from scenes.trading.contradicted_trades import SOUND, list_quantities, read_states
 
@@ -21,8 +21,7 @@ from adapters.clock import current_time
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 
-BEFORE, ANSWERED, OBJECTED, CANCELLED, OBJECTED_QUEUED, QUEUED, BACK, AGAIN, WITHDRAWN = range(1, 10)
-OF_CLOSE = (BEFORE, ANSWERED, OBJECTED, CANCELLED, OBJECTED_QUEUED, QUEUED)
+BEFORE, ANSWERED, OBJECTED, CANCELLED, OBJECTED_QUEUED, QUEUED, BACK, AGAIN = range(1, 9)
 _MESSAGE = re.compile(r"SEME//(\w+).*?:23G:(\w+).*?SETT//UNIT/(\d+)", re.DOTALL)
 
 
@@ -36,7 +35,7 @@ class Close:
         stack.enter_context(patch.dict("consortium.CLIENTS", clear=True))
         self.network = network = Consortium(root)
         relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
-        network.found(relationships=relationships, contract="matching/8", replicas=len(SERVED))
+        network.found(relationships=relationships, replicas=len(SERVED))
         self.firms = Firms(network, {lei: sp for sp, served in SERVED.items() for lei in served})
         for lei, sp in self.firms.at.items():
             network.folder(sp).joinpath("clients").mkdir(exist_ok=True)
@@ -76,7 +75,7 @@ class Close:
             changed={**messages.changed, "trade_date": str(current_time().date() - timedelta(days=1))},
         )
         for number, step in product(numbers, SOUND.split()):
-            self.firms.send(*(earlier if number in (CANCELLED, WITHDRAWN) else messages).write(number, step))
+            self.firms.send(*(earlier if number == CANCELLED else messages).write(number, step))
         query = "SELECT 1 FROM delivery WHERE client = 'manager-custodian' AND delivered IS NULL"
         until(lambda: len(self.firms.rows(self.firms.at[MANAGER], query)) == len(list_quantities(*numbers)))
 
@@ -117,7 +116,10 @@ class Close:
 
     def expect_answers(self) -> None:
         """Wait until each firm's node has each answer of its custodian, once."""
-        query = "SELECT about FROM custodian_answer WHERE institution = ? ORDER BY 1"
+        # The node itself answers for an instruction that it has withdrawn.
+        query = (
+            "SELECT about FROM custodian_answer WHERE institution = ? AND reference NOT GLOB 'W*' ORDER BY 1"
+        )
         for lei, sp in self.firms.at.items():
             own = sorted((name,) for name, *_ in self.read(lei) if name in self._answered)
             until(lambda lei=lei, sp=sp, own=own: self.firms.rows(sp, query, lei) == own)
@@ -132,32 +134,38 @@ class Close:
             UNION ALL SELECT reason FROM set_aside"""
         assert [self.firms.rows(sp, query) for sp in SERVED] == [[]] * len(SERVED)
 
-    def trade(self, number: int, *sent: int) -> None:
-        """Agree a further trade. sent: those before it, of which any repetition would leave first."""
+    def trade(self, number: int, *since: int) -> None:
+        """Agree a further trade. since: the others after the close. Any repetition would leave first."""
         self.firms.play(number, SOUND)
-        for lei in NAMES:
-            self.expect(lei, (*sent, number), (CANCELLED,))
+        sound = (BEFORE, ANSWERED, QUEUED, *since, number)
+        self.expect(BROKER, (*sound, CANCELLED, OBJECTED_QUEUED), (CANCELLED,))
+        self.expect(MANAGER, sound)
         self.answer()
 
 
 @pytest.mark.parametrize("is_lone", [True, False], ids=["a lone provider", "three members"])
 def test_a_close_on_the_new_release_leaves_the_way_back_open(tmp_path: Path, *, is_lone: bool):
     with ExitStack() as stack:
-        close = Close(tmp_path, stack, build_earlier_program("0.9.0"), is_lone=is_lone)
+        close = Close(tmp_path, stack, build_earlier_program(), is_lone=is_lone)
         close.firms.play(BEFORE, SOUND)
         close.upgrade()
         run_close(close)
-        go_back(close)
-        close.trade(BACK, *OF_CLOSE)
+        close.stop()
+        close.mend_link()
+        for folder in close.folders.values():
+            done("node", "downgrade", folder, "--to", close.earlier)
+        close.start(close.earlier, *SERVED)
+        close.trade(BACK)
         close.check_health(close.earlier)
 
         close.upgrade()
-        close.trade(AGAIN, *OF_CLOSE, BACK)
-        for lei in NAMES:
-            states = read_states(close.firms.get(lei, "/v1/queue"))
-            assert states == {OBJECTED: "sent", OBJECTED_QUEUED: "sent"}
+        close.trade(AGAIN, BACK)
+        for lei, state in ((BROKER, "sent"), (MANAGER, "held")):
+            assert read_states(close.firms.get(lei, "/v1/queue")) == {
+                OBJECTED: "held",
+                OBJECTED_QUEUED: state,
+            }
         close.check_health(YAKUJO)
-        withdraw_after_finality(close)
 
 
 def run_close(close: Close) -> None:
@@ -176,36 +184,3 @@ def run_close(close: Close) -> None:
     close.firms.play(OBJECTED_QUEUED, "reject")
     close.expect(BROKER, sent, (CANCELLED,))
     close.expect(MANAGER, (BEFORE, ANSWERED))
-
-
-def go_back(close: Close) -> None:
-    """Take all nodes back, and check that `downgrade` names exactly the unsound messages that then leave."""
-    before = {one for lei in NAMES for one in close.read(lei)}
-    close.stop()
-    close.mend_link()
-    output = "".join(done("node", "downgrade", one, "--to", close.earlier) for one in close.folders.values())
-    print(output)
-    close.start(close.earlier, *SERVED)
-    for lei in NAMES:
-        close.expect(lei, OF_CLOSE, (CANCELLED,))
-    since = {one for lei in NAMES for one in close.read(lei)} - before
-    unsound = {name for name, _, units in since if units not in list_quantities(QUEUED)}
-    assert set(re.findall(r"(?m)^  (\w+), ", output)) == unsound
-
-
-def withdraw_after_finality(close: Close) -> None:
-    """Check that a final upgrade closes the way back only where 0.9.0 cannot follow a record."""
-    for folder in close.folders.values():
-        done("node", "finalize", folder)
-    close.cut_link(WITHDRAWN)
-    # Until its link has taken them, the broker's provider would withdraw its own instructions too.
-    close.expect(BROKER, (*OF_CLOSE, BACK, AGAIN, WITHDRAWN), (CANCELLED,))
-    close.cancel(WITHDRAWN)
-    manager, query = close.firms.at[MANAGER], "SELECT 1 FROM instruction WHERE dispatched = 'withdrawn'"
-    until(lambda: len(close.firms.rows(manager, query)) == 2)
-    close.stop()
-    close.mend_link()
-    for sp, folder in close.folders.items():
-        result = yakujo("node", "downgrade", folder, "--to", close.earlier)
-        assert [result.returncode != 0, "was withdrawn" in result.stderr] == [sp == manager] * 2
-    close.expect(MANAGER, (*OF_CLOSE, BACK, AGAIN), (CANCELLED,))

@@ -10,7 +10,6 @@ import sqlite3
 from typing import Final, NamedTuple
 
 from adapters.messages import CodedText
-from canonical.contracts import WITH_AGREED_TRADE
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.encryption.day_secrets import DaySecrets, list_excluded
 from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
@@ -43,8 +42,10 @@ class ChainMonitor:
         self._secrets = secrets
         self._rewound = set[tuple[bytes, int, datetime.date]]()
 
-    def check(self, connection: sqlite3.Connection, today: datetime.date) -> list[KeyEntry]:
-        """Update the alarms, and return the key entries to publish."""
+    def check(
+        self, connection: sqlite3.Connection, today: datetime.date, *, may_rewind: bool
+    ) -> list[KeyEntry]:
+        """Update the alarms, and return the key entries to publish. may_rewind: every node would follow."""
         network_state, alarms, entries = self._network_state, dict[str, CodedText](), list[KeyEntry | None]()
         if today != to_local_time(read_ledger_time(connection), network_state.genesis.time_zone).date():
             return []
@@ -56,25 +57,12 @@ class ChainMonitor:
                 alarms[f"{key}/parted"] = CodedText(
                     "alarm_secrets_parted", broker=broker, investor=investor, name=name, day=day
                 )
-            elif last.day <= today + _TOLERANCE or attempt in self._rewound:
-                continue
-            elif self._may_rewind(last):
+            elif may_rewind and last.day > today + _TOLERANCE and attempt not in self._rewound:
                 self._rewound.add(attempt)
                 entries.append(self._secrets.create_entry(last.broker, last.investor, today, rewinds=True))
-            else:
-                alarms[key] = CodedText("alarm_secret_ahead", broker=broker, investor=investor, day=last.day)
         sync_alarms(connection, ALARM, alarms)
         entries += self._secrets.create_first_entries(today)
         return [entry for entry in entries if entry is not None]
-
-    def _may_rewind(self, last: DaySecret) -> bool:
-        """Return whether all of both parties' SPs accept an earlier day, which came with matching/6."""
-        known, installed = self._network_state.now.by_lei, self._network_state.installed
-        return all(
-            any(name.partition(":")[0] in WITH_AGREED_TRADE for name in installed.get(delegation.sp, ()))
-            for lei in (last.broker, last.investor)
-            for delegation in known[lei].delegations
-        )
 
 
 def find_parted(

@@ -93,7 +93,7 @@ class StoreOutdatedError(StoreVersionError):
 
 
 class StoreDowngradedError(StoreOutdatedError):
-    """The store is the stub left by `yakujo node downgrade`; any release can restore it from the ledger."""
+    """The store is a stub that a release up to 0.10.0 has written to go back; the ledger has the rest."""
 
     mend = (
         "`yakujo node downgrade` has written it for an earlier release. To continue with that one, run its"

@@ -78,14 +78,9 @@ def insert(connection: sqlite3.Connection, rows: Iterable[JournalRow]) -> None:
     statement = declare("INSERT INTO main.journal VALUES (?, ?, ?, ?, ?, ?, ?)", "journal")
     for deal, summary, entry in rows:
         text = _ENTRY.dump_json(entry).decode()
-        # Without its last fields, an ordinary entry keeps the form that release 0.9.0 reads.
+        # Without its last fields, an ordinary entry keeps the form in which it has always been stored.
         unused = "" if entry.total else ",null" if entry.stances else ",[],null"
         connection.execute(statement, (deal, *summary, f"{text.removesuffix(']').removesuffix(unused)}]"))
-
-
-def has_stances(text: str) -> bool:
-    """Return whether a stored entry begins or ends an objection."""
-    return bool(_parse(text).stances)
 
 
 def read_summary(connection: sqlite3.Connection, deal: str) -> DealSummary:

@@ -2,8 +2,8 @@
 
 A row is *derived* if a replay of the ledger makes it again, and *local* if only this host has it. A local row
 reaches the standby and is salvaged from a damaged store, unless its declaration says why not. Salvage,
-downgrade, replication, archiving, destruction, the renaming of clients and the audit take their lists from
-here. tests/project/test_lifetimes.py fails for a table or setting that is not declared.
+replication, archiving, destruction, the renaming of clients and the audit take their lists from here.
+tests/project/test_lifetimes.py fails for a table or setting that is not declared.
 """
 
 from collections.abc import Callable, Iterable
@@ -43,8 +43,7 @@ class StoreTable:
 
     not_replicated, not_salvaged: why a local row need not reach the standby, or outlast a salvage.
     archive_key: its key, if its rows leave the store with their closed trade. has_client: it has a column
-    `client`, and its owner a function `rename_client`. added_columns: if the first release had the table and
-    a downgrade keeps it, the columns that were added since.
+    `client`, and its owner a function `rename_client`.
     """
 
     owner: str
@@ -54,7 +53,6 @@ class StoreTable:
     archive_key: tuple[str, ...] = ()
     destroyed: Destruction | None = None
     has_client: bool = False
-    added_columns: tuple[str, ...] | None = None
     audit: Audit | None = None
 
     @property
@@ -91,14 +89,13 @@ _RAISED_AGAIN: Final = "it is raised again if its cause is on the ledger, or per
 
 # A table stands after those that its rows refer to: rows are inserted in this order, and deleted in reverse.
 TABLES: Final = {
-    "setting": StoreTable("core.store.store", added_columns=(), audit=Audit.PUBLIC),  # see SETTINGS
+    "setting": StoreTable("core.store.store", audit=Audit.PUBLIC),  # see SETTINGS
     "raw": StoreTable(
         "core.store.raw_table",
         Rows.APPEND_ONLY,
         archive_key=("id",),
         destroyed=_SEPARATELY,  # with its last submission, or the day of its arrival
         has_client=True,
-        added_columns=("sealed_key",),
     ),
     "submission": StoreTable(
         "pipeline.history.message_state",
@@ -106,7 +103,6 @@ TABLES: Final = {
         archive_key=("rowid",),
         destroyed=_BY_MESSAGE,
         has_client=True,
-        added_columns=("fate", "reference"),
     ),
     "delivery": StoreTable(
         "core.store.delivery_table",
@@ -114,7 +110,6 @@ TABLES: Final = {
         archive_key=("number",),
         destroyed=_BY_MESSAGE,
         has_client=True,
-        added_columns=("sealed_key",),
     ),
     "unwritten": StoreTable(
         "core.store.delivery_table",
@@ -122,7 +117,6 @@ TABLES: Final = {
         not_replicated="only releases without a standby have written it",
         destroyed=_BY_MESSAGE,
         has_client=True,
-        added_columns=(),
     ),
     "refused": StoreTable(
         "pipeline.clients.rejection_log", Rows.APPEND_ONLY, destroyed=_BY_MESSAGE, has_client=True
@@ -133,17 +127,15 @@ TABLES: Final = {
         Rows.TRANSIENT,
         destroyed=_SEPARATELY,
         has_client=True,
-        added_columns=("reference", "awaits_head"),
     ),
     "outbox": StoreTable(
         "pipeline.publishing.outbox",
         Rows.TRANSIENT,
         not_replicated="it carries the copies; a client is acknowledged only once they are on the ledger",
         destroyed=_SEPARATELY,
-        added_columns=("arrivals",),
     ),
     "flight": StoreTable(
-        "pipeline.publishing.unconfirmed_blocks", Rows.TRANSIENT, not_replicated=_OWN_BLOCKS, added_columns=()
+        "pipeline.publishing.unconfirmed_blocks", Rows.TRANSIENT, not_replicated=_OWN_BLOCKS
     ),
     "second_flight": StoreTable(
         "pipeline.publishing.unconfirmed_blocks", Rows.TRANSIENT, not_replicated=_OWN_BLOCKS
@@ -304,7 +296,6 @@ SETTINGS: Final = {
     "under way/": Setting("pipeline.replica.invalid_blocks"),
     "malformed blocks": Setting("pipeline.replica.invalid_blocks"),
     "bytes of passed over blocks": Setting("pipeline.replica.invalid_blocks"),
-    "first answer pack": Setting("pipeline.publishing.answer_pack"),
     "catch-ups": Setting("pipeline.history.catch_ups"),
     "passed over": Setting("pipeline.replica.skipped_entries"),
     # Firms' records.

@@ -24,7 +24,7 @@ from node.core.store.position_migration import add_positions, index_instruction_
 from node.core.store.seal import wal_path
 
 FIRST_VERSION = 7  # the first release's schema version
-READABLE_VERSION = 20  # the oldest that a backup or a downgrade reads without migrating it
+READABLE_VERSION = 20  # the oldest that a backup reads without migrating it
 ROOM_BYTES = 16 * 2**20  # the allowance for small changes
 ROOM_TIMES = 3  # data goes to the log and then the file, on partly filled pages
 TELL_SECONDS = 10.0

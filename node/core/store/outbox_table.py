@@ -143,12 +143,6 @@ def list_objections_with(connection: sqlite3.Connection, sender: str, text: str)
     return [body for (body,) in fetch_all(connection, query, sender, OBJECTION_MARK, text.encode())]
 
 
-def has_order_totals(connection: sqlite3.Connection) -> bool:
-    """Return whether any note with a working order's totals is queued."""
-    query = "SELECT 1 FROM outbox WHERE kind = 'word' AND CAST(body AS TEXT) ->> 'total' IS NOT NULL"
-    return bool(fetch_all(connection, query))
-
-
 def list_submitted_deals(connection: sqlite3.Connection, sender: str) -> list[tuple[str, str | None]]:
     """List counterparty and ISIN of an institution's submissions, except reminders."""
     query = """SELECT DISTINCT IIF(sender = broker, investor, broker), value ->> '$.terms.instrument.isin'

@@ -16,7 +16,7 @@ from itertools import groupby
 from typing import Final
 
 from node.core.base.box_cipher import KEY_BYTES
-from node.core.store import bundle_files, journal_table
+from node.core.store import bundle_files
 from node.core.store.bundle_counts import add_counts
 from node.core.store.bundle_files import PACK_TABLE, BundleReader, NewGroup, encode_pack
 from node.core.store.bundles import (
@@ -160,8 +160,6 @@ def _is_closed(store: sqlite3.Connection, bundle: Bundle, before: int, today: da
         and all(row["fate"] in ("ordered", "part", "answered") for row in bundle["submission"])
         and not (is_rejected and bundle["submission"])
         and not any(row["kind"] == "refusal" for row in bundle["delivery"])
-        # Release 0.9.0 cannot read such an entry, and a downgrade cannot rewrite a day's file.
-        and not any(journal_table.has_stances(row["entry"]) for row in bundle["journal"])
         and not _has_highest_row(store, bundle)
     )
 

@@ -52,7 +52,6 @@ from node.pipeline.ssis.ssi import (
     next_decision_number,
 )
 from node.pipeline.ssis.ssi_merge import SsiFunds
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader, load_current_state, open_reader
 
 _SLOW = "an entry is not on the ledger yet: see `yakujo status`"
@@ -301,11 +300,6 @@ class Enrolment:
         for one in change.proposed.funds or ():
             for _, cause in check_change(view.connection, state, lei, one):
                 raise SetupError(f"fund {one.fund.account.code}: {cause}")
-        if any(one.has_chain for one in details) and not supports_chains(view.connection, state, lei):
-            raise EnrolmentPendingError(
-                "an SSI with a chain waits until the members vote for matching/6:"
-                " see `yakujo propose contract`"
-            )
         if unknown := SsiFunds(state, lei).list_unknown(details):
             raise EnrolmentPendingError(
                 f"SSIs wait until these funds are known: {', '.join(unknown)}."

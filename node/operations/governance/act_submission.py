@@ -18,12 +18,10 @@ from node.consortium.network.act import (
     ActivateContract,
     AdmitInstitution,
     AdmitMember,
-    Delegate,
     DestroyDay,
     GovernanceAct,
     InstitutionStatement,
     SetCalendar,
-    SetMarket,
     decode_act,
     encode_act,
     proposal_id,
@@ -56,8 +54,6 @@ from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.publishing.upgrade_state import is_pending
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.ssis.ssi_readers import find_unreadable_ssis
-from node.reporting.inspection.market_notices import find_release_obstacle
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.upgrade_status import suggest_finalizing
 
@@ -189,8 +185,6 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
             raise IneffectiveActError(f"this change would have no effect: {error}{remedy}") from error
         _check_rules(network_state, act, position)
         _check_consent(view, act)
-        if isinstance(act, Delegate):
-            _check_new_provider(view, network_state, act)
         if isinstance(act, SetCalendar):
             _check_no_queued_calendar(view, act)
 
@@ -217,21 +211,7 @@ def _check_consent(view: StoreReader, act: GovernanceAct) -> None:
     """Raise if a vote could bind firms to something that they have not agreed."""
     if isinstance(act, AdmitInstitution) and (text := find_admission_problem(act)):
         raise ActSubmissionError(text)
-    if isinstance(act, SetMarket) and (
-        text := find_release_obstacle(
-            view.connection, view.network_state, view.settings.sp, act.market.securities
-        )
-    ):
-        raise ActSubmissionError(text)
     if isinstance(act, ActivateContract) and (text := find_rollback_problem(view, act)):
-        raise ActSubmissionError(text)
-
-
-def _check_new_provider(view: StoreReader, after: NetworkState, act: Delegate) -> None:
-    """Raise if a firm would get a provider that cannot read its SSIs. A renewal changes nothing in that."""
-    firm, sp = act.institution, act.delegation.sp
-    is_new = firm not in view.network_state.served_by(sp)
-    if is_new and (text := find_unreadable_ssis(view.connection, after, firm, sp)):
         raise ActSubmissionError(text)
 
 

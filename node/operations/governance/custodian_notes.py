@@ -2,14 +2,12 @@
 
 import datetime
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
-from canonical.settlement.reconciliation import as_sentences
 from canonical.trade_ids import plain_id
 from node.consortium.encryption.cipher import encrypt_entry, new_secret
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
@@ -35,8 +33,8 @@ from node.operations.governance.key_grants import (
     next_secrets,
     user_action_grants,
 )
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.dispatch_batch import pack_records
+from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.settlement.decisions import build_cancelled
 from node.pipeline.settlement.dispatch_record import describe_past, encode_record
@@ -124,7 +122,9 @@ def build_handover(
 ) -> list[Entry]:
     """Build all entries that give another SP of an institution its history. Raises SetupError."""
     keys = find_sp_keys(view, lei, sp)
-    _check_reads_packs(view, lei, sp)
+    # It would skip instructions that it cannot read, and could send them again.
+    if sp in list_outdated_nodes(view.connection, view.network_state):
+        raise SetupError(f"{sp} runs an outdated release: repeat the command once it has upgraded")
     documents = document_grants(view, ring, lei, keys.lasting, is_sp=True)
     secrets: list[Entry] = [
         *next_secrets(view, ring, lei),  # first: they show a returning SP that it has missed some
@@ -133,17 +133,6 @@ def build_handover(
     actions = user_action_grants(view, lei, keys.of_day, *days)
     # Custodian state goes first: the other SP starts instructing once it has the rest.
     return [*instruction_grants(view, lei, keys.of_day), *documents, *secrets, *actions]
-
-
-def _check_reads_packs(view: StoreReader, lei: str, sp: str) -> None:
-    """Refuse a provider that would skip the instructions with packed answers, and could send them again."""
-    query = "SELECT 1 FROM custodian_answer WHERE institution = ? AND part > 0 LIMIT 1"
-    is_lacking = list_lacking(view.connection, Capability.ANSWER_PACKS, [sp])
-    if is_lacking and fetch_all(view.connection, query, lei):
-        raise SetupError(
-            f"{sp} cannot read the custodians' answers of {view.name_of(lei)} yet:"
-            " repeat the command once its node runs release 0.9.0 or later"
-        )
 
 
 def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
@@ -165,9 +154,7 @@ def _list_handover_instructions(
     ):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
-        # Nodes of earlier releases would ignore a note that has one of these fields.
-        stored = SettlementInstruction.model_validate_json(text)
-        instruction = replace(stored, quantity_type=None, claim=None, own_place=None)
+        instruction = SettlementInstruction.model_validate_json(text)
         yield (
             entry.day,
             HandoverInstruction(
@@ -182,7 +169,7 @@ def _list_handover_instructions(
                     RecordedResponse(
                         position=one.position,
                         day=one.day,
-                        answer=as_sentences(one.answer),
+                        answer=one.answer,
                         part=one.part or None,
                     )
                     for one in load_responses(view.connection, lei, instruction.reference)

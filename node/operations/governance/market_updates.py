@@ -1,6 +1,5 @@
 """Turn a folder of markets and calendars into the votes that bring the network up to date."""
 
-import sqlite3
 from collections.abc import Callable, Iterator
 from datetime import date, timedelta
 from pathlib import Path
@@ -25,7 +24,6 @@ from node.operations.governance.differences import continues
 from node.operations.governance.master_files import DAYS_TO_VOTE
 from node.operations.governance.statements import validate_act
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.reporting.inspection.market_notices import find_release_obstacle
 from node.reporting.inspection.store_reader import StoreReader
 
 UpdateVote = SetCalendar | SetMarket
@@ -53,7 +51,7 @@ def build_update_votes(
         act = built if since is not None else _join_proposal(trial, built, today)
         name = f"market {act.market.name}" if isinstance(act, SetMarket) else f"calendar {act.calendar.name}"
         try:
-            _check_turn(view.connection, trial, sp, act)
+            _check_turn(trial, sp, act)
             trial.apply(sp, act, position, today)
         except ActRejectedError as error:
             notify(f"Not proposed now: {name}: {error}.")
@@ -90,13 +88,10 @@ def _join_proposal(state: NetworkState, act: UpdateVote, today: date) -> UpdateV
     return act
 
 
-def _check_turn(connection: sqlite3.Connection, state: NetworkState, sp: str, act: UpdateVote) -> None:
+def _check_turn(state: NetworkState, sp: str, act: UpdateVote) -> None:
     """Raise ActRejectedError if a vote must wait for other members."""
     proposal = state.proposals.get_open(proposal_id(act) or "")
     if proposal is not None and proposal.is_backed_by(sp):
         raise ActRejectedError("it waits for the other members' votes")
-    if isinstance(act, SetMarket):
-        if calendar_named(state.now.calendars, act.market.calendar) is None:
-            raise ActRejectedError(f"repeat this once calendar {act.market.calendar} has its votes")
-        if obstacle := find_release_obstacle(connection, state, sp, act.market.securities):
-            raise ActRejectedError(obstacle)
+    if isinstance(act, SetMarket) and calendar_named(state.now.calendars, act.market.calendar) is None:
+        raise ActRejectedError(f"repeat this once calendar {act.market.calendar} has its votes")

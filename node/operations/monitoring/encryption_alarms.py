@@ -16,6 +16,7 @@ from node.core.store.raw_table import is_unread
 from node.core.store.store import read_setting
 from node.pipeline.clients.action_origins import staff_name
 from node.pipeline.publishing.outbox import list_first_rows
+from node.pipeline.publishing.suspension import list_outdated_nodes
 
 PREFIX = "encryption/"
 BLOCKS_MIN: Final = 5  # own blocks that pass a row; a secret needs one, or a few if acts come between
@@ -60,7 +61,9 @@ class EncryptionMonitor:
     ) -> Iterator[tuple[str, int, CodedText | None]]:
         """Yield a firm with the cause of its stall, or else with the outbox row that waits."""
         secrets, waiting, unexplained = self._secrets, set[str](), list[tuple[str, int, None]]()
-        for row, lei, broker, investor in list_first_rows(connection):
+        # Beside an outdated node the rows wait anyway, and get no secret.
+        rows = [] if list_outdated_nodes(connection, self._network_state) else list_first_rows(connection)
+        for row, lei, broker, investor in rows:
             if not secrets.acts_for(lei):
                 yield lei, 0, CodedText("alarm_delegation_ended", name=self._name(lei), sp=self._sp)
             elif secrets.current_secret(broker, investor, today) is not None:

@@ -14,7 +14,6 @@ from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.store.store import Store
 from node.operations.recovery.custodian_list import read_custodian_list
 from node.operations.recovery.list_comparison import compare_list
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.dismissals import dismiss_held
 from node.pipeline.settlement.dispatch_record import Addressee
 from node.pipeline.settlement.holds import list_held_messages
@@ -93,12 +92,8 @@ def pair_instructions(view: StoreReader, state: Quarantine, name: str, raw: byte
     update: dict[str, object] = {
         "instructed": (*state.instructed, *found),
         "known_as": state.known_as | found,
+        "paired_with": state.paired_with | dict.fromkeys(found, (name, custodian.bic)),
     }
-    others = {one.sp for one in view.network_state.now.by_lei[custodian.institution].delegations} - {state.sp}
-    if not list_lacking(
-        view.connection, Capability.PAIRINGS, others
-    ):  # else they would keep the old reference
-        update["paired_with"] = state.paired_with | dict.fromkeys(found, (name, custodian.bic))
     return state.model_copy(update=update)
 
 

@@ -7,8 +7,6 @@ message_trial        reads stored messages again
 message_comparison   compares a new reading with the ledger's
 instruction_trial    checks and writes sent instructions again
 trial                runs both for `yakujo check`
-rollback_limits      finds what the previous release would skip, lose or misread
-rollback_risks       finds the instructions that the previous release may send, and this one keeps back
 previous_check       has the previous release check the node's settings
-rollback             converts the store in place for `yakujo node downgrade --to`
+rollback             converts the store in place for `yakujo node downgrade`
 """

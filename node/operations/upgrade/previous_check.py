@@ -14,9 +14,10 @@ from typing import TypeAlias
 from adapters.toml_text import parse_toml
 from node.consortium.setup.node_folder import write_toml_data
 from node.consortium.setup.settings import NodeSettings, SettingsError
+from node.core.base.version import PREVIOUS_RELEASE
 from node.core.store.connections import connect
 from node.core.store.file import STORE_FILE, connect_for_reading
-from node.core.store.reversal import PREVIOUS_RELEASE, PREVIOUS_VERSION, revert_tables
+from node.core.store.reversal import PREVIOUS_VERSION, revert_tables
 from node.operations.upgrade.recent_work import RecentWork
 from node.operations.upgrade.store_extract import copy_extract
 

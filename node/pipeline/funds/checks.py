@@ -9,7 +9,7 @@ from node.consortium.network.network_file import FundEntry
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
-from node.pipeline.funds.shared_lists import list_outdated_providers, read_grant
+from node.pipeline.funds.shared_lists import read_grant
 
 
 def check_change(
@@ -33,8 +33,6 @@ def check_change(
 
 def find_obstacle(connection: sqlite3.Connection, state: NetworkState, firm: str) -> CodedText | None:
     """Return why a firm's staff can change no fund at all. Guests and brokers' aliases need no grant."""
-    if outdated := list_outdated_providers(state, firm):
-        return CodedText("funds_provider_outdated", names=", ".join(outdated))
     grant = read_grant(connection, firm)
     if (
         state.guests.get(firm) is None

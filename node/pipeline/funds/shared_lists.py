@@ -14,7 +14,6 @@ from pydantic import ValidationError
 
 from adapters.clock import current_time, epoch_microseconds
 from canonical.base import Canonical
-from canonical.contracts import WITH_AGREED_TRADE
 from canonical.encoding import canonical_bytes
 from node.consortium.encryption.cipher import BadCiphertextError
 from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document, new_document
@@ -137,16 +136,6 @@ def read_grant(connection: sqlite3.Connection, investor: str) -> FundGrant | Non
     return FundList.model_validate_json(text).grant if text is not None else None
 
 
-def list_outdated_providers(state: NetworkState, firm: str) -> list[str]:
-    """Return a firm's providers that cannot read private funds, which came with matching/6."""
-    return [
-        one.sp
-        for one in state.now.by_lei[firm].delegations
-        if state.is_member(one.sp)
-        and WITH_AGREED_TRADE.isdisjoint(each.partition(":")[0] for each in state.installed.get(one.sp, ()))
-    ]
-
-
 def _list_readers(
     connection: sqlite3.Connection, state: NetworkState, investor: str
 ) -> dict[str, Delegation]:
@@ -160,9 +149,7 @@ def _list_readers(
         if firm.lei == investor or is_counterparty(state, firm.lei, investor)
         if state.guests.get(firm.lei) is None  # this node has the records already
         for one in firm.delegations
-        if one.is_valid_on(today)
-        and state.is_member(one.sp)
-        and one.sp not in list_outdated_providers(state, firm.lei)
+        if one.is_valid_on(today) and state.is_member(one.sp)
     }
 
 

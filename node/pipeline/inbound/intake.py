@@ -55,7 +55,7 @@ from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor
 from node.pipeline.inbound.shared_link import route_arrival
 from node.pipeline.inbound.stored_sources import ReadItem
-from node.pipeline.inbound.turns import GrantCheck, IntakeTurns, Lane, Turn, find_lane
+from node.pipeline.inbound.turns import GrantCheck, IntakeTurns, Lane, SuspensionCheck, Turn, find_lane
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
@@ -100,6 +100,7 @@ class MessageIntake:
         own: OwnSubmissionCache | None = None,
         beside: ParseWorkerProxy | None = None,
         awaits_grant: GrantCheck = lambda _connection, _lei: False,
+        is_suspended: SuspensionCheck = lambda _connection: False,
     ) -> None:
         self.replication = Replication()
         self._clients = clients
@@ -108,7 +109,8 @@ class MessageIntake:
         self._accepts = accepts
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
-        self._turns = IntakeTurns(clients, awaits_grant)
+        self._turns = IntakeTurns(clients, awaits_grant, is_suspended)
+        self._is_suspended = is_suspended
         self._long = dict[Lane, _LongArrival]()
         self._reading = asyncio.Lock()
         self._held = set[str]()  # clients whose next arrival needs an archived day's file
@@ -262,6 +264,8 @@ class MessageIntake:
         """Report missing parts of multi-message trades to their clients, until cancelled."""
         while True:
             await asyncio.sleep(LOOK_SECONDS)
+            if self._store.read(self._is_suspended):  # the missing parts may be among the unread messages
+                continue
             async with self._reading:
                 if await self._write_with_records(self._processor.process_overdue_parts):
                     self._changed.set()
@@ -275,7 +279,8 @@ class MessageIntake:
         while True:
             await caught_up.wait()  # the ledger may show that a lost host has ended their wait
             async with self._reading:
-                is_busy = self._accepts() and await self._resume_waiting()
+                may_resume = self._accepts() and not self._store.read(self._is_suspended)
+                is_busy = may_resume and await self._resume_waiting()
             await asyncio.sleep(0 if is_busy else LOOK_SECONDS)
 
     async def _resume_waiting(self) -> bool:
@@ -325,14 +330,14 @@ class MessageIntake:
                     await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
 
     def _is_read(self, client: str) -> bool:
-        return client in self._clients and client not in self._turns.ungranted
+        return client in self._clients and client not in self._turns.on_hold
 
     async def drain(self, clients: Collection[str]) -> None:
-        """Wait until everything that these clients have sent so far is processed, or awaits a grant."""
+        """Wait until everything that these clients have sent so far is processed, or must stay unread."""
         last = self._store.read(last_raw)
         for client in clients:
             is_behind = partial(is_unread, client=client, last=last)
-            while client not in self._turns.ungranted and self._store.read(is_behind):  # noqa: ASYNC110 - only the store knows
+            while client not in self._turns.on_hold and self._store.read(is_behind):  # noqa: ASYNC110 - only the store knows
                 await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
             await self._large.clear_progress(client)
 

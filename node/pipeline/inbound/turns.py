@@ -37,6 +37,8 @@ STALLED_SECONDS: Final = 10.0
 """A lane whose rows have not moved for so long is read on: rejections need no ledger."""
 GrantCheck: TypeAlias = Callable[[sqlite3.Connection, str], bool]
 """Tells by its LEI whether a firm awaits a grant; see awaited_grants."""
+SuspensionCheck: TypeAlias = Callable[[sqlite3.Connection], bool]
+"""Tells whether all input stays unread; see node.pipeline.publishing.suspension."""
 
 
 class Lane(NamedTuple):
@@ -63,13 +65,17 @@ class Turn(NamedTuple):
 class IntakeTurns:
     """Gives the lanes their turns. is_waiting: one had to wait for the ledger at the last call.
 
-    ungranted: the clients whose arrivals then stayed unread, because their firm awaits a grant.
+    on_hold: the clients whose arrivals then stayed unread, for a suspension or because their firm awaits a
+    grant.
     """
 
-    def __init__(self, clients: Mapping[str, Client], awaits_grant: GrantCheck) -> None:
+    def __init__(
+        self, clients: Mapping[str, Client], awaits_grant: GrantCheck, is_suspended: SuspensionCheck
+    ) -> None:
         self.is_waiting = False
-        self.ungranted = frozenset[str]()
+        self.on_hold = frozenset[str]()
         self._awaits_grant = awaits_grant
+        self._is_suspended = is_suspended
         self._clients = clients
         self._turns = count(1)
         self._last_turn = dict[Lane, int]()
@@ -88,10 +94,14 @@ class IntakeTurns:
                 lanes[find_lane(client)].append(name)
         self._waiting = {lane: since for lane, since in self._waiting.items() if lane in lanes}
         scale = workload.read_portion_scale(connection) if lanes else 1
-        held = {
-            one for one in lanes if one.kind != "third parties" and self._awaits_grant(connection, one.firm)
-        }
-        self.ungranted = frozenset(name for lane in held for name in lanes[lane])
+        held = set(lanes)
+        if held and not self._is_suspended(connection):
+            held = {
+                one
+                for one in held
+                if one.kind != "third parties" and self._awaits_grant(connection, one.firm)
+            }
+        self.on_hold = frozenset(name for lane in held for name in lanes[lane])
         ready = [lane for lane in lanes if lane not in held and self._has_room(connection, lane, scale)]
         self.is_waiting = len(ready) < len(lanes)
         ready.sort(key=lambda lane: self._last_turn.get(lane, 0))

@@ -30,8 +30,6 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.open_orders import OpenOrder, build_order_key
 from node.pipeline.inbound.steps.cumulative_reports import find_changed_notice, is_correction
 from node.pipeline.inbound.steps.late_reports import list_days_of_fills
-from node.pipeline.publishing.capabilities import Capability
-from node.pipeline.settlement.conflicts import has_earlier_release
 from node.pipeline.trade_notes.clearance import Clearance, request_clearance
 from node.pipeline.trade_notes.objections import OBJECTION, list_order_totals
 
@@ -96,14 +94,8 @@ class OrderTotalPublisher:
 
     def _publish(self, day: date, report: Message, echo: Mapping[str, str], *, is_change: bool) -> None:
         broker, investor = report.broker.lei or "", report.investor.lei or ""
-        state = self._parser.directory.state
         # A third party does not speak for the firm. A note without a delegation would never leave.
         if self._client.settings.drop_copy or not self._parser.speaks_for(broker):
-            return
-        if any(
-            has_earlier_release(self._connection, state, one, Capability.ORDER_TOTALS)
-            for one in (broker, investor)
-        ):
             return
         if (total := _read_total(report, echo, is_change=is_change)) is None:
             return

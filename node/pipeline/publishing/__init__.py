@@ -8,6 +8,7 @@ unconfirmed_blocks   stores the unconfirmed blocks
 publisher            publishes blocks until the ledger has them
 capabilities         what each member's release supports
 upgrade_state        which release a member runs, and whether its upgrade is final
+suspension           whether an outdated member or matching version keeps the clients' input unread
 later_entries        whether this host has skipped entries of a later release
 origins              records in each block, for this node only, which clients sent its messages
 replication          on the active host: copies arrivals, deliveries' state and files to the ledger

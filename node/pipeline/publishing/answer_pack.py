@@ -4,7 +4,6 @@ Alone, an answer of some 150 bytes is padded to 1 KiB. A pack holds the answers 
 is built, so none waits for another. An answer is identified by the pack's position and its part, from 0.
 """
 
-import sqlite3
 import zlib
 from collections.abc import Sequence
 from typing import Final
@@ -12,15 +11,10 @@ from typing import Final
 from cbor2 import CBORDecodeError
 
 from node.consortium.encryption.cipher import BadCiphertextError, UnreadableRecordError
-from node.core.ledger.block import parse_archived_block
-from node.core.ledger.entry import EntryKind
-from node.core.store.store import read_setting, save_setting
 from node.pipeline.publishing.dispatch_batch import pack_records, unpack_records
-from node.pipeline.publishing.unconfirmed_blocks import load_unconfirmed_blocks
 
 ANSWER_BYTES: Final = 80  # about twice a compressed confirmation
 ANSWERS_MAX: Final = 1_000  # as many as a block may have entries
-_FIRST_PACK: Final = "first answer pack"  # a setting: its position
 
 
 def pack_answers(notes: Sequence[bytes]) -> bytes:
@@ -41,16 +35,3 @@ def unpack_answers(plaintext: bytes) -> list[bytes]:
     if len(notes) > ANSWERS_MAX or any(type(note) is not bytes for note in notes):
         raise BadCiphertextError(f"a pack must be a list of at most {ANSWERS_MAX} encoded answers")
     return notes
-
-
-def record_pack(connection: sqlite3.Connection, position: int) -> None:
-    """Note that the ledger has a pack, whether or not this node can read it."""
-    if read_setting(connection, _FIRST_PACK) is None:
-        save_setting(connection, _FIRST_PACK, str(position))
-
-
-def has_packs(connection: sqlite3.Connection) -> bool:
-    """Return whether a pack, which releases before 0.9.0 skip, is on the ledger or on its way from here."""
-    signed = (parse_archived_block(raw) for _, raw in load_unconfirmed_blocks(connection))
-    kinds = {entry[1] for block in signed for entry in block.entries}
-    return EntryKind.ANSWER_PACK in kinds or read_setting(connection, _FIRST_PACK) is not None

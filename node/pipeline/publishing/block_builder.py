@@ -29,9 +29,9 @@ from node.core.ledger.block import Block, parse_archived_block, sign_block
 from node.core.ledger.entry import TimeEntry, encode_entry
 from node.core.store import outbox_table
 from node.core.store.store import read_setting
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.publishing.outbox import ENTRIES_PER_BLOCK_MAX, BlockContents, Outbox
+from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.publishing.unconfirmed_blocks import (
     BlockRows,
     list_block_rows,
@@ -147,15 +147,14 @@ def make_block_builder(
 ) -> tuple[BlockBuilder, Callable[[], date]]:
     """Return a node's block builder, and the source of its business day. fixed: replaces the shared day."""
     days, origins = SharedDay(sp, network_state), OriginRecorder(SelfCipher(network_state.id, sp, ring))
-    outbox = Outbox(sp, secrets, fixed or (lambda: days.decided), origins, partial(_can_pack, network_state))
+    is_withheld = partial(_has_outdated_node, network_state)
+    outbox = Outbox(sp, secrets, fixed or (lambda: days.decided), origins, is_withheld)
     key = BlockKey(sp, network_state, ring.signing)
     return BlockBuilder(network_state.id, key, outbox, None if fixed else days), fixed or days.today
 
 
-def _can_pack(network_state: NetworkState, connection: sqlite3.Connection) -> bool:
-    """Return whether every node reads packs of answers, also those that members have added."""
-    nodes = (node.sp for node in network_state.now.nodes)
-    return not list_lacking(connection, Capability.ANSWER_PACKS, nodes)
+def _has_outdated_node(network_state: NetworkState, connection: sqlite3.Connection) -> bool:
+    return bool(list_outdated_nodes(connection, network_state))
 
 
 def is_second_block_worthwhile(connection: sqlite3.Connection) -> bool:

@@ -81,7 +81,7 @@ class _Sealed(NamedTuple):
 class Outbox:
     """Turns queued rows into ledger entries. Writer thread only.
 
-    today: gives the business day. can_pack: tells whether all nodes read packs of answers.
+    today: gives the business day. is_withheld: tells whether the firms' rows must wait (`suspension`).
     """
 
     def __init__(
@@ -90,13 +90,13 @@ class Outbox:
         secrets: DaySecrets,
         today: Callable[[], datetime.date],
         origins: OriginRecorder,
-        can_pack: Callable[[sqlite3.Connection], bool],
+        is_withheld: Callable[[sqlite3.Connection], bool],
     ) -> None:
         self.sp = sp
         self._secrets = secrets
         self._today = today
         self._origins = origins
-        self._can_pack = can_pack
+        self._is_withheld = is_withheld
         self._attempts = dict[tuple[str, str, datetime.date], tuple[int, float]]()  # count, and last time
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
@@ -135,13 +135,17 @@ class Outbox:
     ) -> list[_Sealed] | BlockContents:
         """Select rows in order, or return an act's own block. missing: gets the awaited secrets."""
         sealed, held = list[_Sealed](), set[str]()
-        batches = _OpenBatches(cache(partial(self._can_pack, connection)))
+        batches, is_withheld = _OpenBatches(), cache(partial(self._is_withheld, connection))
         find_day = cache(partial(self._find_dispatch_day, connection, today))
         for row in shares.iter_rows():
             if row.sender in held:
                 continue
-            if row.sender and row.kind != "record" and not self._secrets.acts_for(row.sender):
-                continue  # no valid delegation: the row waits without blocking others
+            if (
+                row.sender
+                and row.kind != "record"
+                and (is_withheld() or not self._secrets.acts_for(row.sender))
+            ):
+                continue  # beside an outdated node, or without a valid delegation: it blocks no other row
             if not shares.admit(row):
                 continue
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
@@ -226,8 +230,7 @@ class Outbox:
 class _OpenBatches:
     """The entries of a block that later rows may still join, by sender."""
 
-    def __init__(self, can_pack: Callable[[], bool]) -> None:
-        self._can_pack = can_pack
+    def __init__(self) -> None:
         self._dispatches = dict[str, RecordBatch]()
         self._answers = dict[str, RecordBatch]()
 
@@ -236,7 +239,7 @@ class _OpenBatches:
         batch = None
         if row.kind == "dispatch":
             batch = self._dispatches.get(row.sender)
-        elif row.kind == "custodian" and self._can_pack():
+        elif row.kind == "custodian":
             batch = self._answers.get(row.sender)
         return batch is not None and batch.add(row.id, day, row.body)
 

@@ -1,11 +1,12 @@
 """Which release a node runs, and whether its upgrade is final.
 
-Until it is final, the node keeps the capabilities and matching versions that its earlier release announced.
-So nobody writes for it what that release would skip, and it can go back.
+Until it is final, the node keeps the capabilities and matching versions that the previous release announced.
+So nobody writes for it what that release would skip, and it can go back. A node that comes from an outdated
+release has no way back. Its upgrade is due at once, and waits only for the member's other hosts.
 
 The state is part of the node's announcement, as further names beside its capabilities. Every restore and
-every standby thus reads it from the ledger. A release up to 0.9.0 stores such names, and announces its own
-without them, so a second upgrade starts anew.
+every standby thus reads it from the ledger. The previous release announces its own
+state after a way back, so a second upgrade starts anew.
 """
 
 import datetime
@@ -17,15 +18,17 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from node.consortium.network.network_file import Network
-from node.core.base.version import is_earlier, read_release
+from node.core.base.version import PREVIOUS_RELEASE, is_earlier, read_release
 from node.core.ledger.entry import CapabilitiesEntry, EntryKind, decode_entry
 from node.core.store.store import read_setting, save_setting
-from node.pipeline.publishing.capabilities import Capability, may_be_skipped, read_names, record_capabilities
+from node.pipeline.publishing import capabilities
+from node.pipeline.publishing.capabilities import may_be_skipped, read_names, record_capabilities
 from node.pipeline.publishing.outbox import find_last_queued, queue_public
 
 OPEN_BUSINESS_DAYS: Final = 5
 _RELEASE: Final = re.compile(r"release-(\d+)-(\d+)-(\d+)")
 _PENDING: Final = "pending-"  # with the last open day
+_NO_WAY_BACK: Final = datetime.date.min  # as the last open day
 _HELD: Final = "upgrade-held"
 _GONE: Final = "gone-"
 _LAST: Final = "upgrade/"
@@ -37,11 +40,10 @@ _SATURDAY: Final = 5
 class UpgradeState:
     """The state of a node's upgrade to this release.
 
-    capabilities: those that it announces. last_open_day: after it, the upgrade becomes final by itself; None
-    if it is final. is_held: the operator has said to wait. gone: the silent hosts that no longer count.
+    last_open_day: after it, the upgrade becomes final by itself; None if it is final. is_held: the operator
+    has said to wait. gone: the silent hosts that no longer count.
     """
 
-    capabilities: frozenset[Capability]
     last_open_day: datetime.date | None = None
     is_held: bool = False
     gone: frozenset[str] = frozenset()
@@ -52,16 +54,23 @@ class UpgradeState:
         return self.last_open_day is None
 
     @property
+    def has_way_back(self) -> bool:
+        """Whether the upgrade is pending, and began on the previous release once that was final."""
+        return self.last_open_day not in (None, _NO_WAY_BACK)
+
+    @property
     def entry(self) -> CapabilitiesEntry:
         """The announcement of this state."""
-        names = [one.value for one in self.capabilities]
-        names.append(f"release-{read_release().replace('.', '-')}")
-        names += [] if self.is_final else [f"{_PENDING}{self.last_open_day}"]
+        names = [*capabilities.PREVIOUS_NAMES, f"release-{read_release().replace('.', '-')}"]
+        if self.is_final:
+            names += [one.name for one in capabilities.CAPABILITIES]
+        else:
+            names.append(f"{_PENDING}{self.last_open_day}")
         names += [_HELD] if self.is_held else []
         return CapabilitiesEntry(tuple(sorted([*names, *(_GONE + host for host in self.gone)])))
 
 
-FINAL: Final = UpgradeState(frozenset(Capability))
+FINAL: Final = UpgradeState()
 
 
 def is_final(connection: sqlite3.Connection, sp: str) -> bool:
@@ -84,8 +93,20 @@ def begin_upgrade(connection: sqlite3.Connection, sp: str, last_open_day: dateti
     """Return the first state of a node that has run another release."""
     if has_finalized(connection, sp):
         return FINAL  # it has come back from a later release
-    kept, last = _list_known(read_names(connection, sp) or ()), _read_last(connection, sp)
-    return UpgradeState(kept, last_open_day, is_held=last is not None and last.is_held)
+    if not runs_supported_release(connection, sp):
+        return UpgradeState(_NO_WAY_BACK)
+    last = _read_last(connection, sp)
+    return UpgradeState(last_open_day, is_held=last is not None and last.is_held)
+
+
+def runs_supported_release(connection: sqlite3.Connection, sp: str) -> bool:
+    """Return whether all hosts of a node have what the previous release has once it is final."""
+    names = read_names(connection, sp) or ()
+    release = _find_release(names)
+    if release == PREVIOUS_RELEASE:
+        return not is_pending(connection, sp)
+    # Without a way back, an upgrade is pending only while a standby or added node may run the former release.
+    return not is_earlier(release, PREVIOUS_RELEASE) and f"{_PENDING}{_NO_WAY_BACK}" not in names
 
 
 def find_last_open_day(network: Network, today: datetime.date) -> datetime.date:
@@ -124,7 +145,8 @@ def record_announcement(
     upgrade = _parse(entry.names)
     if upgrade is not None and not upgrade.is_final and is_announced(connection, sp, FINAL):
         return  # a restored backup has published its outbox again
-    record_capabilities(connection, sp, position, entry, has_run=has_run)
+    was_outdated = has_run and not runs_supported_release(connection, sp)
+    record_capabilities(connection, sp, position, entry, was_outdated=was_outdated)
     if upgrade is not None:
         was_held = not upgrade.is_final and (last := _read_last(connection, sp)) is not None and last.is_held
         kept = replace(upgrade, is_held=upgrade.is_held or was_held)
@@ -146,9 +168,7 @@ def has_finalized(connection: sqlite3.Connection, sp: str) -> bool:
     names = read_names(connection, sp) or ()
     if (upgrade := _parse(names)) is not None:
         return upgrade.is_final
-    return (
-        is_earlier(read_release(), _find_release(names) or "0") and _list_known(names) == FINAL.capabilities
-    )
+    return is_earlier(read_release(), _find_release(names) or "0")
 
 
 def _read_last(connection: sqlite3.Connection, sp: str) -> UpgradeState | None:
@@ -171,12 +191,8 @@ def _parse(names: Collection[str]) -> UpgradeState | None:
         with suppress(ValueError):
             last_open_day = datetime.date.fromisoformat(name.removeprefix(_PENDING))
     gone = frozenset(name.removeprefix(_GONE) for name in names if name.startswith(_GONE))
-    return UpgradeState(_list_known(names), last_open_day, _HELD in names, gone)
+    return UpgradeState(last_open_day, _HELD in names, gone)
 
 
 def _find_release(names: Iterable[str]) -> str | None:
     return next((".".join(found.groups()) for name in names if (found := _RELEASE.fullmatch(name))), None)
-
-
-def _list_known(names: Collection[str]) -> frozenset[Capability]:
-    return frozenset(one for one in Capability if one in names)

@@ -8,9 +8,11 @@ from adapters.clock import current_time
 from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SALT_BYTES, ActEntry, CapabilitiesEntry, RecordingEntry, SaltEntry
+from node.core.store.alarms import sync_alarms
 from node.pipeline.history.generations import find_salt, record_salt
 from node.pipeline.publishing import capabilities
 from node.pipeline.publishing.outbox import is_queued, queue_first, queue_public
+from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.publishing.upgrade_state import (
     FINAL,
     UpgradeState,
@@ -62,8 +64,8 @@ class AnnouncementHandler:
         announce_upgrade(connection, self._sp, upgrade, others)
         if self.generation_start is None or find_salt(connection, since=self.generation_start):
             return
-        # An earlier release would skip the salt, and give its side of a trade another UTI.
-        if not capabilities.list_lacking(connection, capabilities.Capability.GENERATION_SALT, others):
+        # An outdated release may skip the salt, and give its side of a trade another UTI.
+        if not list_outdated_nodes(connection, self._state):
             queue_first(connection, SaltEntry(os.urandom(SALT_BYTES)))
 
     def _begin_upgrade(self, connection: sqlite3.Connection) -> UpgradeState:
@@ -71,6 +73,7 @@ class AnnouncementHandler:
         names = capabilities.read_names(connection, self._sp)
         if names is None and self._sp not in self._state.installed:
             return FINAL  # a new node has no release to go back to
+        sync_alarms(connection, "stays queued/", {})  # only release 0.10.0 raises and ends these
         today = current_time(ZoneInfo(self._state.genesis.time_zone)).date()
         return begin_upgrade(connection, self._sp, find_last_open_day(self._state.now, today))
 

@@ -61,7 +61,6 @@ from node.pipeline.match_workers.batch import NOTHING, store_rows
 from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing import workload
-from node.pipeline.publishing.answer_pack import record_pack
 from node.pipeline.publishing.later_entries import record_unreadable
 from node.pipeline.replica.announcements import forget_announcements
 from node.pipeline.replica.catch_up_queue import CatchUpQueue
@@ -438,7 +437,6 @@ class EntryApplier:
 
     def _take_pack(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
         """Apply a pack's answers in order. Each is skipped or set aside alone, like an entry of its own."""
-        record_pack(connection, place.position)
         answers = self._handlers.custodians.open_pack(connection, place.position, place.sp, entry)
         for part, apply in enumerate(answers):
             try:

@@ -3,8 +3,8 @@
 Each conflict has a mark, and an answer's notes list the marks. So a conflict that appears later is open, even
 if its message is older than the answer.
 
-Release 0.9.0 knows only a note that covers all conflicts up to a position. Its own such notes stay valid. A
-new answer adds one for it as a summary, which stops before the first conflict that is left open.
+Release 0.9.0 wrote a note that covers all conflicts up to a position, and such notes stay valid. Release
+0.10.0 added one to each answer as a summary, which counts for nothing.
 """
 
 import base64
@@ -18,7 +18,6 @@ from typing import Final, NamedTuple
 from canonical.journal.conflicts import Cause, Conflict
 from canonical.message import Role
 from canonical.release.finding import CONFLICT
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.trade_notes.clearance import Clearance, list_answers
 
 _MARK_CHARACTERS: Final = 9
@@ -51,11 +50,6 @@ class Parties(NamedTuple):
         return Role.BROKER if lei == self.broker else Role.INVESTOR
 
 
-def get_capability(cause: Cause) -> Capability:
-    """Return the capability of the providers that find the conflicts of a cause."""
-    return Capability.CONFLICTS if cause in _FIRST_CAUSES else Capability.OBJECTIONS
-
-
 class _Answered(NamedTuple):
     """The extent of the answers about one firm's messages. upto: by the notes of release 0.9.0."""
 
@@ -74,8 +68,8 @@ def list_unanswered(
 ) -> list[Conflict]:
     """List the conflicts that are open for one firm.
 
-    The answer of the firm whose message it is ends a conflict for both. The counterparty answers only beside
-    an earlier release, and only for its own instructions.
+    The answer of the firm whose message it is ends a conflict for both. The counterparty answers only one
+    that the firm's provider may have missed, and only for its own instructions.
     """
     if not (conflicts := list(conflicts)):
         return []
@@ -103,9 +97,9 @@ def mark_conflict(conflict: Conflict) -> str:
 def find_summary_position(
     every: Iterable[Conflict], unanswered: Iterable[Conflict], covered: Collection[Conflict]
 ) -> int:
-    """Return the position up to which an answer leaves none of a firm's conflicts open for release 0.9.0.
+    """Return the position that ends an answer's name. every: with the answered conflicts.
 
-    every: with the answered ones, as an earlier summary may have had to stop before them.
+    Release 0.10.0 reads it from the name, and has it in the proposals that await approval.
     """
     left = [one.position for one in unanswered if one not in covered and one.cause in _FIRST_CAUSES]
     known = (one.position for one in every if one.cause in _FIRST_CAUSES)
@@ -114,24 +108,20 @@ def find_summary_position(
 
 
 def name_answer(kind: str, revision: int, covered: Sequence[Conflict], upto: int) -> str:
-    """Name an answer by all that its user has seen. revision: the position of the agreed record.
-
-    Release 0.9.0 reads a firm and a position from the name. It finds no firm here, and so ends nothing.
-    """
+    """Name an answer by all that its user has seen. revision: the position of the agreed record."""
     text = " ".join((kind, str(revision), *sorted(map(mark_conflict, covered))))
     return f"{covered[0].firm.value}{hashlib.sha256(text.encode()).hexdigest()[:_NAME_CHARACTERS]}_{upto}"
 
 
 def build_answer_notes(model: Clearance, name: str, marks: Collection[str]) -> Iterator[Clearance]:
     """Yield the notes of the answer with this name. marks: none if it was given under release 0.9.0."""
-    head, _, upto = name.partition("_")
-    firm = next(one.value for one in Role if head.startswith(one.value))
     listed = sorted(marks)
     for first in range(0, len(listed), _MARKS_PER_NOTE):
         yield replace(model, subject=" ".join(listed[first : first + _MARKS_PER_NOTE]))
-    yield replace(model, subject=firm, upto=int(upto), earlier=None if head == firm else model.trade)
+    firm, _, upto = name.partition("_")
+    if firm in set(Role):
+        yield replace(model, subject=firm, upto=int(upto))
 
 
 def _is_summary(note: Clearance) -> bool:
-    """Return whether a note is meant only for release 0.9.0, which cannot read one with a further field."""
     return note.earlier is not None

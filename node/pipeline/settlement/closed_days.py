@@ -32,7 +32,6 @@ from node.consortium.securities.trade_market import (
     list_currency_countries,
     list_trade_countries,
 )
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.trade_notes.clearance import find_cleared_position, request_clearance, start_request
 
 _FRIDAY: Final = 4
@@ -45,9 +44,6 @@ def check_closed_day(
     """Yield a finding, and ask the instruction's owner, unless a party has confirmed the date."""
     if not state.now.calendars or not _is_closed(state, new):
         return
-    providers = {one.sp for one in state.now.by_lei[new.owner.lei or ""].delegations}
-    if list_lacking(connection, Capability.CLOSED_DAYS, providers):
-        return  # an earlier release could read neither the hold nor the question
     day = new.terms.settlement_date.isoformat()
     request = start_request(connection, result, new, new.role, CLOSED_DAY, day)
     if find_cleared_position(connection, request) < 0:

@@ -34,7 +34,7 @@ from node.core.store.bundle_names import NUMBER_MAX
 from node.core.store.journal_table import name_deal
 from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.publishing.capabilities import Capability, list_lacking, list_upgraded_since
+from node.pipeline.publishing.capabilities import list_upgraded_since
 from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
 from node.pipeline.settlement.facts import load_detail_inputs
 from node.pipeline.settlement.records import load_instructions
@@ -65,12 +65,8 @@ class ConflictReader:
                 "name": one.reference,
                 "deal": name_deal(*parties, result.terms),
             }
-            # The firm's other providers read the hold from the ledger, and may lack this variant's text.
-            if one.cause in OBJECTIONS and self._state is not None:
-                if not has_earlier_release(
-                    connection, self._state, parties.get_lei(role), Capability.OBJECTIONS
-                ):
-                    values["variant"] = "objection"
+            if one.cause in OBJECTIONS:
+                values["variant"] = "objection"
             yield build_finding(CONFLICT, Supplier(one.firm.value), **values)
         # Both checks find another side or security. The firm is asked once, and its answer ends both holds.
         is_asked = any(one.stated and one.stated.subject != one.agreed.subject for one in conflicts)
@@ -147,21 +143,11 @@ def _load_accounts(
     return accounts
 
 
-def has_earlier_release(
-    connection: sqlite3.Connection, state: NetworkState, lei: str, needs: Capability = Capability.CONFLICTS
-) -> bool:
-    """Return whether a provider of a firm may neither hold a conflict nor let the firm answer it."""
-    return bool(list_lacking(connection, needs, _list_providers(state, lei)))
-
-
 def may_have_missed(
     connection: sqlite3.Connection, state: NetworkState, lei: str, conflict: Conflict
 ) -> bool:
-    """Return whether a firm's provider has upgraded since an objection, which its journal may then lack."""
-    providers = _list_providers(state, lei) if conflict.cause in OBJECTIONS else ()
-    return bool(list_upgraded_since(connection, conflict.position, providers))
-
-
-def _list_providers(state: NetworkState, lei: str) -> set[str]:
+    """Return whether a firm's provider ran an outdated release at an objection, and may lack it for good."""
     firm = state.now.by_lei.get(state.now.sponsors.get(lei, lei))
-    return {one.sp for one in firm.delegations} if firm is not None else set()
+    if firm is None or conflict.cause not in OBJECTIONS:
+        return False
+    return bool(list_upgraded_since(connection, conflict.position, (one.sp for one in firm.delegations)))

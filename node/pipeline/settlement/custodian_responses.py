@@ -37,7 +37,6 @@ from node.consortium.encryption.cipher import (
     decrypt_entry,
 )
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
-from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.profiles import find_profile
 from node.core.ledger.entry import EntryKind, SealedEntry
@@ -48,7 +47,6 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.answer_pack import unpack_answers
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.dispatch_batch import unpack_records
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.attempts import clear_failed_attempt
@@ -83,13 +81,9 @@ def queue_custodian_response(
     client: Client,
     record: InstructionRecord,
     item: ParsedCustodianResponse,
-    network: Network | None = None,
 ) -> None:
-    """Queue a custodian's single response about one of its instructions for the ledger.
-
-    network: as it is now; needed only for a confirmation.
-    """
-    answer = prepare_answer(connection, client, record, item, network)
+    """Queue a custodian's single response about one of its instructions for the ledger."""
+    answer = prepare_answer(connection, client, record, item)
     # A marked duplicate that changes nothing stays off the ledger: earlier releases would count it again.
     if not _is_known_duplicate(record, answer):
         queue_answer(connection, record.institution, answer)
@@ -131,7 +125,6 @@ def prepare_answer(
     client: Client,
     record: InstructionRecord,
     item: ParsedCustodianResponse,
-    network: Network | None,
 ) -> CustodianAnswer:
     """Give a response its form on the ledger, with what only the receiving node can tell about it."""
     answer = item.answer
@@ -155,16 +148,8 @@ def prepare_answer(
         answer = with_tolerance(answer, sent, profile.find_tolerance(sent.net))
         # A firm's own mapping may read no details of what has settled, which leaves none to compare.
         if item.confirms is not None:
-            as_fields = network is not None and _can_read_fields(connection, network, record.institution)
-            scheme = profile.participant_scheme
-            answer = with_discrepancies(answer, item.confirms, sent, scheme, as_fields=as_fields)
+            answer = with_discrepancies(answer, item.confirms, sent, profile.participant_scheme)
     return answer
-
-
-def _can_read_fields(connection: sqlite3.Connection, network: Network, lei: str) -> bool:
-    """Return whether all of a firm's providers read an answer's discrepancies as fields."""
-    providers = {one.sp for one in network.by_lei[lei].delegations}
-    return not list_lacking(connection, Capability.DISCREPANCY_FIELDS, providers)
 
 
 def queue_answer(connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:

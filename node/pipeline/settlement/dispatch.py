@@ -194,12 +194,11 @@ class InstructionDispatcher:
                 record_hold(connection, lei, message.reference, UNRECORDED)
             return False
 
-        firm = self._network_state.now.by_lei[lei]
         if lacks_custodian and may_be_known:
             # It may be live at a custodian without a file here, so it must not pass for never sent.
-            hold_message(connection, message, UNRECORDED, firm)
+            hold_message(connection, message, UNRECORDED)
         else:
-            hold_message(connection, message, hold, firm)
+            hold_message(connection, message, hold)
         set_basis(connection, message.reference, BasisReader(connection).read(result.trade, hold))
         return False
 

@@ -23,14 +23,11 @@ from pydantic import TypeAdapter
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.next_step import Standing, build_release, taking_back
-from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.core.store.delivery_table import DispatchedRow
 from node.core.store.instruction_table import InstructionRow
-from node.pipeline.publishing.capabilities import list_lacking
 from node.pipeline.publishing.outbox import queue_dispatch
 from node.pipeline.settlement.holds import (
-    EARLIER_CODES,
     InstructionHold,
     find_hold,
     format_hold,
@@ -87,7 +84,7 @@ class DispatchRecord:
     upto: int | None = None
 
 
-_OWN_PLACE: Final = "own_place"
+_OWN_PLACE: Final = "own_place"  # releases up to 0.10.0 wrote this field beside the instruction
 _RECORDS: Final = TypeAdapter(list[DispatchRecord])
 
 
@@ -111,12 +108,7 @@ def publish_record(connection: sqlite3.Connection, record: DispatchRecord) -> No
 
 def encode_record(record: DispatchRecord) -> bytes:
     """Encode a record as a CBOR map, to which later releases may add keys."""
-    fields = {name: value for name, value in vars(record).items() if value}
-    # Release 0.7.0 could not read an instruction with this field, but ignores a key of the map.
-    if f'"{_OWN_PLACE}"' in record.row.content:
-        own_place = SettlementInstruction.model_validate_json(record.row.content).own_place
-        fields |= {"row": _with_own_place(record.row, None), _OWN_PLACE: own_place}
-    return cbor2.dumps(fields)
+    return cbor2.dumps({name: value for name, value in vars(record).items() if value})
 
 
 def decode_records(encoded: list[bytes]) -> list[DispatchRecord]:
@@ -128,7 +120,7 @@ def decode_records(encoded: list[bytes]) -> list[DispatchRecord]:
     ]
 
 
-def _with_own_place(row: InstructionRow, place: str | None) -> InstructionRow:
+def _with_own_place(row: InstructionRow, place: str) -> InstructionRow:
     instruction = replace(SettlementInstruction.model_validate_json(row.content), own_place=place)
     return row._replace(content=canonical_bytes(instruction).decode())
 
@@ -142,15 +134,10 @@ def hold_message(
     connection: sqlite3.Connection,
     message: SettlementInstruction,
     hold: InstructionHold,
-    firm: Institution | None = None,
 ) -> None:
-    """Hold a message, and record that on the ledger unless it is already held so. firm: its owner."""
+    """Hold a message, and record that on the ledger unless it is already held so."""
     if find_hold(connection, message.reference) != hold:
-        providers = {one.sp for one in firm.delegations} if firm else ()
-        shared = hold.for_earlier_release(
-            [c for c in EARLIER_CODES if list_lacking(connection, c, providers)]
-        )
-        publish_record(connection, replace(start_record(connection, message), hold=format_hold(shared)))
+        publish_record(connection, replace(start_record(connection, message), hold=format_hold(hold)))
     record_hold(connection, message.owner.lei or "", message.reference, hold)
 
 

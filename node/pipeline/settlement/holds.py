@@ -8,7 +8,6 @@ cannot write it, so a reload cannot race with a worker.
 import json
 import sqlite3
 from collections.abc import Collection, Mapping
-from dataclasses import replace
 from datetime import date
 from functools import lru_cache
 from typing import Final, NamedTuple
@@ -17,12 +16,7 @@ from adapters.messages import CodedText
 from canonical.base import Term
 from canonical.encoding import canonical_bytes
 from canonical.release.finding import (
-    CHANGING,
-    CONFLICT,
-    DUPLICATE,
     LATE_RELEASE,
-    OWN_TERMS,
-    UNAPPROVED,
     Finding,
     Supplier,
     build_finding,
@@ -37,7 +31,6 @@ from node.core.store.due_marks import DueWork, Task, build_condition
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_setting, save_setting
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.notes import CustodianResponseNote
@@ -49,11 +42,6 @@ _HELD: Final = "held/"  # a setting that outlasts the hold of a reference; the v
 WAS_HELD: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_HELD}' || instruction.reference)"  # noqa: S608 - a constant
 """SQL condition on a row of `instruction`."""
 _LACKS_SSI: Final = ("release_no_ssi", "release_undisclosed", "release_guest_ssi")
-EARLIER_CODES: Final = {
-    Capability.CLEARANCES: {DUPLICATE: CHANGING, UNAPPROVED: "unread_details"},
-    Capability.CONFLICTS: {CONFLICT: "record"},
-}
-"""The codes of findings that need a capability, each with the code that stands for it otherwise."""
 
 
 class HoldReason(Term):
@@ -118,18 +106,6 @@ class InstructionHold(NamedTuple):
         if self.doubt is not None:
             return InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
         return InstructionHold(HoldReason.OVERDUE, findings=self.findings)
-
-    def for_earlier_release(self, lacking: Collection[Capability]) -> "InstructionHold":
-        """Return the hold with the nearest findings that a release without some capabilities can show."""
-        codes = {new: old for one in lacking for new, old in EARLIER_CODES[one].items()}
-        findings = list[Finding]()
-        for finding in self.findings:
-            # This variant came with conflicts, so a release without them has no text for it.
-            if Capability.CONFLICTS in lacking and ("variant", OWN_TERMS) in finding.values:
-                findings.append(build_finding("record", finding.supplier))
-            else:
-                findings.append(replace(finding, code=codes.get(finding.code, finding.code)))
-        return self._replace(findings=tuple(findings))
 
     def list_findings(self) -> tuple[Finding, ...]:
         """List the findings to show, beginning with the one whose remedy applies."""

@@ -300,7 +300,7 @@ class SettlementInstructor:
                 # After its settlement date the firm may have settled by hand, so the hold becomes final.
                 hold = find_hold(connection, message.reference)
                 assert hold is not None, "only a held instruction expires"
-                hold_message(connection, message, hold.expire(), self._network_state.now.by_lei[lei])
+                hold_message(connection, message, hold.expire())
             case Action.KEEP | Action.SETTLE:
                 # It has settled, so a replacement would settle on top. The standing only says whether its
                 # terms differ from the trade's, so that a person must act.
@@ -354,7 +354,6 @@ class SettlementInstructor:
         self.due_work.add(connection, list_delivered(connection, self._deliveries, today))
         self.due_work.add(connection, review_waiting(connection, self._deliveries))
         raise_hold_alarms(connection, sp, self._network_state.now, self._deliveries.list_instructing_firms())
-        self.queued.raise_alarms(connection)
         self._retried_with = (setup, *setup_objects)
         self.due_work.begin_portion()
 

@@ -6,8 +6,7 @@ example, Monday's break of one yen is faxed to the custodian, and a tolerance ag
 
 Each firm answers for its own instructions, once for the whole trade. To add a cause, give it a `LateCause`, a
 row in `_FINDERS`, and the texts `question_late_CAUSE` and `release_late_CAUSE`. A finder must keep finding
-its cause until the firm has answered. A cause that can arise before matching/8 also needs a capability,
-because release 0.7.0 cannot show the hold.
+its cause until the firm has answered.
 
 The review of a cure can answer in advance, by an audit record for each trade that it names. That says what
 was true at the click, so it counts only for an instruction that leaves within `ADVANCE_SECONDS`.
@@ -46,7 +45,6 @@ from node.core.store.position_reader import PositionReader
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.sides import load_side
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.final_results import last_final_result
 from node.pipeline.settlement.holds import OVERDUE_IN_QUEUE
 from node.pipeline.settlement.position_check import read_agreed_orders
@@ -168,11 +166,11 @@ def _find_late_ssi(
             forms = (replace(held, place=None, own_place=None), held)
             if any(choose_ssi(former, form) != choose_ssi(current, form) for form in forms):
                 late.append(later[-1])
-    return max(late) if late and _can_show_hold(connection, network, lei) else None
+    return max(late, default=None)
 
 
 def _find_delayed_message(
-    connection: sqlite3.Connection, result: Result, new: SettlementInstruction, network: Network
+    connection: sqlite3.Connection, result: Result, new: SettlementInstruction, _: Network
 ) -> int | None:
     """Find a delayed message of a trade that the firm's custodian has not been told of before."""
     lei = new.owner.lei or ""
@@ -188,9 +186,7 @@ def _find_delayed_message(
     # would leave the trade with only the cancellation.
     funds = load_instructions(connection, lei, result.trade).values()
     earlier = (one for records in funds for one in records if one.instruction.reference != new.reference)
-    if any(was_sent(connection, one) for one in earlier):
-        return None
-    return 0 if _can_show_hold(connection, network, lei) else None
+    return None if any(was_sent(connection, one) for one in earlier) else 0
 
 
 def _find_late_link(
@@ -239,12 +235,6 @@ def _find_overdue(connection: sqlite3.Connection, trade: str, lei: str) -> int |
     statement = declare(_OVERDUE, "instruction", text=2)
     position: int | None = fetch_all(connection, statement, lei, trade, OVERDUE_IN_QUEUE)[0][0]
     return position
-
-
-def _can_show_hold(connection: sqlite3.Connection, network: Network, lei: str) -> bool:
-    """Return whether all of a firm's providers run a release with this guard."""
-    providers = {one.sp for one in network.by_lei[lei].delegations}
-    return not list_lacking(connection, Capability.DISCLOSED_SSIS, providers)
 
 
 def _rebooks_late_trade(

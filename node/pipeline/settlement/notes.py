@@ -23,7 +23,7 @@ class CustodianResponseNote(Canonical):
 class RecordedResponse(Canonical):
     """A custodian's response with its ledger position, and the business day it is destroyed with.
 
-    part: its place in a pack of answers. None for 0, because releases before 0.9.0 cannot read the field.
+    part: its place in a pack of answers. None for 0.
     """
 
     position: int

@@ -87,7 +87,6 @@ from node.pipeline.settlement.rebookings import Figures, RebookingFinder, list_f
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import (
     find_cleared_position,
-    list_unaware,
     request_clearance,
     start_request,
 )
@@ -383,12 +382,6 @@ class PositionCheck:
         example, a second confirmation of one order is affirmed without a second allocation.
         role: the party to ask. other: an instruction of the trade that this one may duplicate.
         """
-        firm = self._network_state.now.by_lei[result.broker if role is Role.BROKER else result.investor]
-        # If none of that party's providers can show the question, the instruction's owner answers instead.
-        providers = {one.sp for one in firm.delegations}
-        if providers.issubset(list_unaware(connection, firm)):
-            role = new.role
-
         # An answer is about two revisions, so that an amendment of either trade raises the question again.
         own_revision = _find_revision(connection, result)
         other_revision = _find_revision(connection, last_final_result(connection, other.trade))

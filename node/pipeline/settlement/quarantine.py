@@ -108,5 +108,4 @@ def is_quarantined(data_folder: Path) -> bool:
 
 def write_quarantine(data_folder: Path, state: Quarantine) -> None:
     """Replace the file durably."""
-    unused = None if state.paired_with else {"paired_with"}  # 0.6.0 rejects the field
-    write_private(data_folder / QUARANTINE_FILE, state.model_dump_json(indent=2, exclude=unused).encode())
+    write_private(data_folder / QUARANTINE_FILE, state.model_dump_json(indent=2).encode())

@@ -14,22 +14,18 @@ from dataclasses import replace
 from enum import Enum, auto
 from functools import partial
 from itertools import groupby
-from typing import Final
 
-from adapters.messages import CodedText
 from canonical.result import Result
 from canonical.settlement.next_step import Standing, list_changes
 from canonical.settlement.plan import Action, plan
 from node.consortium.network_state.state import NetworkState
 from node.core.store import instruction_table
-from node.core.store.alarms import sync_alarms
 from node.core.store.archive_table import count_entries
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.position_reader import has_changing_neighbour
 from node.core.store.set_aside import savepoint
 from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.publishing.upgrade_state import is_final
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.correction_check import check_corrections
 from node.pipeline.settlement.dispatch import InstructionDispatcher
@@ -42,11 +38,8 @@ from node.pipeline.settlement.withdrawals import (
     find_untaken,
     is_overdue,
     is_withdrawing,
-    list_unable,
     withdraw_queued,
 )
-
-_ALARM: Final = "stays queued/"
 
 
 class _Verdict(Enum):
@@ -74,7 +67,6 @@ class QueueReview:
         self._checks = checks
         self._dispatcher = dispatcher
         self._changed_at: int | None = None  # the ledger's size at the last `note_change`
-        self._blocked = dict[str, tuple[str, str]]()  # client and firm of those that cannot be withdrawn
 
     def note_change(self, connection: sqlite3.Connection) -> None:
         """Take none of the instructions so far for unchanged: after a new SSI, set-up or link failure."""
@@ -124,21 +116,10 @@ class QueueReview:
 
     def _review(self, connection: sqlite3.Connection, record: InstructionRecord, client: str) -> bool:
         """Act on the verdict about an instruction, and return whether it may leave."""
-        reference, network, sp = record.instruction.reference, self._network_state.now, self._deliveries.sp
-        self._blocked.pop(reference, None)
         verdict = self._decide(connection, client, record)
-        if verdict is not _Verdict.WITHDRAW:
-            return verdict is _Verdict.LEAVE
-        if withdraw_queued(connection, network, sp, record):
-            return False
-        # This node's upgrade has just become final, and its announcement is on the way to the ledger.
-        if list_unable(connection, network, record.institution) == [sp] and is_final(connection, sp):
-            return False
-        # An earlier release takes it for live, and awaits the custodian's answer to its cancellation.
-        if record.standing is not Standing.INSTRUCTED:
-            return True
-        self._blocked[reference] = (client, record.institution)
-        return False
+        if verdict is _Verdict.WITHDRAW:
+            withdraw_queued(connection, self._network_state.now, self._deliveries.sp, record)
+        return verdict is _Verdict.LEAVE
 
     def _decide(self, connection: sqlite3.Connection, client: str, record: InstructionRecord) -> _Verdict:
         reference, sp = record.instruction.reference, self._deliveries.sp
@@ -188,19 +169,6 @@ class QueueReview:
         if [step.action for step in steps] != [Action.SEND] or list_changes(steps[0].message, queued):
             return False
         return self._dispatcher.passes_checks(connection, result, queued, recipients)
-
-    def raise_alarms(self, connection: sqlite3.Connection) -> None:
-        """Raise an alarm for each custodian with an instruction that can neither leave nor be withdrawn."""
-        alarms, network = dict[str, CodedText](), self._network_state.now
-        for reference, (client, lei) in list(self._blocked.items()):
-            if instruction_table.delivery_states(connection, reference) != [0]:
-                del self._blocked[reference]
-            elif (key := f"{_ALARM}{client}") not in alarms:
-                providers = ", ".join(list_unable(connection, network, lei))
-                alarms[key] = CodedText(
-                    "alarm_stays_queued", client=client, reference=reference, sp=providers
-                )
-        sync_alarms(connection, _ALARM, alarms)
 
 
 def _attempt(

@@ -40,7 +40,6 @@ from node.core.store.instruction_table import incomplete_trades
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.store import fetch_all
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.checks import list_approvals
 from node.pipeline.settlement.contradictions import differs_from_ssi, has_outdated_ssi
 from node.pipeline.settlement.facts import FactLoader, is_following
@@ -64,13 +63,9 @@ _FUNDS_PER_NOTE: Final = 100
 _SENT: Final = (Standing.INSTRUCTED, Standing.SETTLED, Standing.KEPT)
 
 
-def can_disclose(connection: sqlite3.Connection, network: Network, firms: Iterable[str]) -> bool:
-    """Return whether all providers of a trade's firms exchange SSIs. A guest's sponsor reads its SSIs."""
-    leis = list(firms)
-    if any(is_guest_id(lei) or lei not in network.by_lei for lei in leis):
-        return False
-    providers = {one.sp for lei in leis for one in network.by_lei[lei].delegations}
-    return not list_lacking(connection, Capability.DISCLOSED_SSIS, providers)
+def _can_disclose(network: Network, firms: Iterable[str]) -> bool:
+    """Return whether a trade's firms exchange SSIs. A guest's sponsor reads its SSIs."""
+    return all(lei in network.by_lei and not is_guest_id(lei) for lei in firms)
 
 
 class SsiDisclosure:
@@ -134,11 +129,11 @@ class SsiDisclosure:
         return len(asked)
 
     def review(self, connection: sqlite3.Connection, today: date) -> list[DueWork]:
-        """List what is left to ask and answer: after a start, a member's upgrade, or a change of sender."""
-        sp, nodes = self._deliveries.sp, [one.sp for one in self._network_state.now.nodes]
+        """List what is left to ask and answer: after a start, or a change of day or sender."""
+        sp = self._deliveries.sp
         sending = {lei for (lei,) in fetch_all(connection, "SELECT institution FROM spoke WHERE sp = ?", sp)}
         firms = sorted(sending & self._network_state.served_by(sp))
-        setup = (today, firms, list_lacking(connection, Capability.DISCLOSED_SSIS, nodes))
+        setup = (today, firms)
         if setup == self._reviewed_with:
             return []
         since = self._find_first_day(connection)
@@ -154,11 +149,11 @@ class SsiDisclosure:
         return now.date() - timedelta(days=OPEN_DAYS)
 
     def _may_write(self, connection: sqlite3.Connection, lei: str, result: Result) -> bool:
-        """Return whether this node speaks for a firm, and every reader of the note can act on it."""
+        """Return whether this node speaks for a firm, and the trade's firms exchange SSIs."""
         firms = (result.broker, result.investor)
         if lei not in firms or is_following(connection, self._deliveries, lei):
             return False
-        return can_disclose(connection, self._network_state.now, firms)
+        return _can_disclose(self._network_state.now, firms)
 
     def _list_changes(
         self, connection: sqlite3.Connection, lei: str, result: Result, asked: set[str]

@@ -21,7 +21,6 @@ from node.consortium.network.network_file import Network
 from node.core.store import attempt_table, delivery_table, instruction_table
 from node.core.store.instruction_table import IN_TRANSIT, VOUCHED, WITHDRAWING, WITHDRAWN, DispatchState
 from node.core.store.store import drop_setting, read_setting, save_setting
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.settlement.attempts import clear_failed_attempt
 from node.pipeline.settlement.dispatch_record import (
     DispatchRecord,
@@ -72,7 +71,7 @@ def withdraw_queued(
     if is_withdrawing(connection, reference):
         return True
     queued = find_untaken(connection, sp, record)
-    if queued is None or list_unable(connection, network, record.institution):
+    if queued is None:
         return False
 
     if is_taken_over:
@@ -88,22 +87,19 @@ def withdraw_queued(
     return True
 
 
-def list_untaken(
-    connection: sqlite3.Connection, network: Network, sp: str, lei: str, trade: str
-) -> list[InstructionRecord]:
+def list_untaken(connection: sqlite3.Connection, sp: str, lei: str, trade: str) -> list[InstructionRecord]:
     """List a side's instructions that its users may take over from provider `sp`'s queue.
 
     They include one with which the sender is just trying the link, or the action would come and go.
     """
     latest = (records[-1] for records in load_instructions(connection, lei, trade).values())
-    found = [
+    return [
         one
         for one in latest
         if one.standing is Standing.INSTRUCTED
         and find_untaken(connection, sp, one, or_on_trial=True) is not None
         and not is_withdrawing(connection, one.instruction.reference)
     ]
-    return found if found and not list_unable(connection, network, lei) else []
 
 
 def take_over_queued(
@@ -113,7 +109,7 @@ def take_over_queued(
 
     Call it in the transaction that records the action, so that no link takes one in between.
     """
-    untaken = list_untaken(connection, network, sp, action.institution, action.trade)
+    untaken = list_untaken(connection, sp, action.institution, action.trade)
     chosen = [one for one in untaken if one.instruction.reference in references]
     if len(chosen) < len(references) or any(find_untaken(connection, sp, one) is None for one in chosen):
         return False
@@ -123,7 +119,7 @@ def take_over_queued(
 
 
 def has_withdrawals(connection: sqlite3.Connection) -> bool:
-    """Return whether this node has published or read a withdrawal, which earlier releases cannot read."""
+    """Return whether this node has published or read a withdrawal."""
     return read_setting(connection, _USED) is not None
 
 
@@ -149,12 +145,6 @@ def _is_answered(connection: sqlite3.Connection, record: InstructionRecord) -> b
         return False
     responses = load_responses(connection, record.institution, record.instruction.reference)
     return not all(one.is_manual for one in responses)
-
-
-def list_unable(connection: sqlite3.Connection, network: Network, lei: str) -> list[str]:
-    """List a firm's providers that cannot read a withdrawal, and would take the instruction for live."""
-    providers = dict.fromkeys(one.sp for one in network.by_lei[lei].delegations)
-    return list_lacking(connection, Capability.WITHDRAWALS, providers)
 
 
 def is_overdue(network: Network, record: InstructionRecord, queued: int) -> bool:

@@ -5,7 +5,6 @@ From a user's input to a trade:
     ssi_lists, ssi_columns  read a table of SSIs, and find its columns
     ssi_input               parses a form or a row
     ssi_merge               merges rows into the firm's SSIs, which lose nothing by omission
-    ssi_readers             keeps them readable for all the firm's providers
     ssi_market              chooses an SSI by the trade's market, and notes the markets that lack one
     ssi_routing             chooses the custodian that gets an instruction
 """

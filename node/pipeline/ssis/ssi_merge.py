@@ -139,13 +139,11 @@ def merge_ssi_rows(
     current: Sequence[StandingDetail],
     find_code: Callable[[str], str | None],
     *,
-    has_chains: bool,
     normalize: Callable[[str], str] = str,
 ) -> MergedSsis:
     """Work out the changes that rows make. An empty cell keeps its value, and CLEAR deletes it.
 
     current: the firm's approved SSIs. find_code: the fund's code for a code or alias; None if it is unknown.
-    has_chains: whether all of the firm's providers can read a chain.
     normalize: what the file's reader does to a text, which alone is no change.
     """
     book, faults, kept = SsiBook(current), list[SsiFault](), 0
@@ -161,9 +159,6 @@ def merge_ssi_rows(
             cause, *names = error.args
             faults += (_build_fault(row, name, f"details_fault_{cause}") for name in names)
             continue
-        # A provider that cannot read a chain would skip the change, and go on instructing the former account.
-        if detail.has_chain and not has_chains:
-            faults.append(_build_fault(row, "agent", "details_fault_no_chains"))
         # Of two different SSIs for the same trades and date, either may be meant. An exact repeat is fine.
         first = wanted.setdefault((detail.keys, detail.since), detail)
         if first != detail:

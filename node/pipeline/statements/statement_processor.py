@@ -144,8 +144,7 @@ class StatementProcessor:
             return record
         if problem := check_cancelled_terms(record, answer, item.confirms):
             return problem
-        network = self._parser().directory.network if is_posting else None
-        queue_custodian_response(connection, client, record, item, network)
+        queue_custodian_response(connection, client, record, item)
         return None
 
     def _identify(
@@ -186,7 +185,7 @@ class StatementProcessor:
         response = ParsedCustodianResponse(
             "", item.source, {}, read.answer, read.before, confirms, read.quantity
         )
-        line = prepare_answer(connection, client, record, response, self._parser().directory.network)
+        line = prepare_answer(connection, client, record, response)
         answers = (*record.answers, *self._queued.list_about(connection, record))
         if not item.page.has_postings:
             answer = PendingLine(records, record, answers, item.page, self._get_zone()).take(line)

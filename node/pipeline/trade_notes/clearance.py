@@ -29,12 +29,10 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
 from canonical.trade_ids import plain_id
 from node.consortium.encryption.cipher import DaySecret
-from node.consortium.network.network_file import Institution
 from node.core.store import outbox_table, outcome_table
 from node.core.store.instruction_table import read_version
 from node.core.store.shared_ids import find_stored_id
 from node.core.store.store import fetch_all
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.publishing.outbox import queue_casework
 
 SSI_REQUEST: Final = "ssis"  # the question by which a held instruction asks for the counterparty's details
@@ -51,8 +49,8 @@ class Clearance(Canonical):
     earlier, earlier_position: the same of the trade that it may duplicate. upto: the answer sets the trade
     apart from all revisions agreed up to this position. kept: the firm's instruction for the earlier trade
     that its custodian has not cancelled; the question ends with it.
-    ssis: only in a request for SSIs and its answers. Release 0.7.0 skips a note that has them.
-    total: only in the note of a working order's report. It needs the capability ORDER_TOTALS.
+    ssis: only in a request for SSIs and its answers.
+    total: only in the note of a working order's report.
     """
 
     institution: Lei
@@ -104,11 +102,6 @@ class Clearance(Canonical):
 
 
 CLEARANCE: Final = TypeAdapter(Clearance)
-
-
-def list_unaware(connection: sqlite3.Connection, firm: Institution) -> list[str]:
-    """List a firm's providers that run a release without clearances."""
-    return list_lacking(connection, Capability.CLEARANCES, dict.fromkeys(one.sp for one in firm.delegations))
 
 
 def start_request(

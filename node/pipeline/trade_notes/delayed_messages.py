@@ -2,7 +2,7 @@
 
 It has waited for an unknown code, or was rejected and read again. Either firm may have instructed its trade
 by hand meanwhile. Only the sender's node knows of the delay, so it puts a note on the ledger ahead of the
-message. The note has the form of an answer without a question, which release 0.7.0 stores and never shows.
+message. The note has the form of an answer without a question.
 """
 
 import json
@@ -16,7 +16,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.market_rules import clock_for_security
 from node.core.store.store import fetch_all
-from node.pipeline.trade_notes.clearance import Clearance, list_unaware, request_clearance
+from node.pipeline.trade_notes.clearance import Clearance, request_clearance
 
 _DELAYED: Final = "delayed"
 
@@ -29,7 +29,7 @@ def note_delay(connection: sqlite3.Connection, network: Network, sent: Submissio
     clock = clock_for_security(network, terms.instrument.isin, terms.trade_date, terms.market_country)
     arrived, today = (clock.at(from_microseconds(one)).date() for one in (received, epoch_microseconds()))
     broker, investor = first.broker.lei or "", first.investor.lei or ""
-    if arrived >= today or any(list_unaware(connection, network.by_lei[lei]) for lei in (broker, investor)):
+    if arrived >= today:
         return
     note = Clearance(
         institution=sent.sender,

@@ -3,7 +3,7 @@
 The ledger has a message that the matching has rejected, so each node reads its objection there. A message
 that intake rejects or only records stays with its sender's node, which publishes a note instead. The note
 names the earlier message and the fund, and has only digests of the message's own content. It has the form of
-an answer without a question, which release 0.9.0 stores and never shows, so it waits for no capability.
+an answer without a question.
 """
 
 import datetime
@@ -247,12 +247,6 @@ def list_order_totals(connection: sqlite3.Connection, broker: str, order: str) -
     texts = [text for (text,) in fetch_all(connection, query, order, broker)]
     texts += outbox_table.list_objections_with(connection, broker, order)
     return [one for one in map(CLEARANCE.validate_json, texts) if one.total is not None]
-
-
-def has_order_totals(connection: sqlite3.Connection) -> bool:
-    """Return whether any note with an order's totals is on the ledger, or on its way."""
-    noted = fetch_all(connection, "SELECT 1 FROM clearance WHERE note ->> 'total' IS NOT NULL LIMIT 1")
-    return bool(noted) or outbox_table.has_order_totals(connection)
 
 
 def list_noted(connection: sqlite3.Connection, source: str) -> list[PlacedStance]:

@@ -7,8 +7,8 @@ The counterparty does not see the firm's unmatched net amounts.
 
 import sqlite3
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache, partial
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from canonical.amounts import plain
@@ -21,14 +21,12 @@ from node.consortium.setup.page_settings import Act
 from node.core.store import instruction_table, journal_table
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.history.trade_results import find_last
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.settlement.answered_conflicts import (
     Parties,
     find_summary_position,
-    get_capability,
     list_unanswered,
 )
-from node.pipeline.settlement.conflicts import ConflictReader, has_earlier_release, may_have_missed
+from node.pipeline.settlement.conflicts import ConflictReader, may_have_missed
 from node.pipeline.settlement.holds import HoldReason
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.reporting.breaks.bilingual_text import join_words, words
@@ -159,26 +157,19 @@ def _group(
     every.sort(key=lambda one: (one.cause is Cause.REFUSED, not one.is_tied))
     unanswered = list_unanswered(view.connection, parties, every, role)
 
-    @cache
-    def lacks(firm: Role, capability: Capability) -> bool:
-        return has_earlier_release(view.connection, view.network_state, parties.get_lei(firm), capability)
-
     groups = list[OpenConflict]()
     for firm in (role, other):
         if not (own := tuple(one for one in unanswered if one.firm is firm)):
             continue
         missed = partial(may_have_missed, view.connection, view.network_state, parties.get_lei(other))
-        unknown = tuple(one for one in own if lacks(other, get_capability(one.cause)) or missed(one))
+        unknown = tuple(one for one in own if missed(one))
         is_one_sided = any(one.effect is Effect.HOLD for one in unknown)
         offer = partial(_offer_answer, [one for one in every if one.firm is firm], own)
         if firm is role:
-            reads_marks = not any(lacks(one, Capability.OBJECTIONS) for one in Role)
-            answers = [
-                offer(Act.CONFIRM_FIGURES, own),
-                *_list_other_trades(own, offer, reads_marks=reads_marks),
-            ]
+            untied = (same for same in split_by_message(own) if not same[0].is_tied)
+            answers = [offer(Act.CONFIRM_FIGURES, own), *(offer(Act.ANOTHER_TRADE, same) for same in untied)]
         else:
-            # A counterparty on an earlier release cannot answer these, so the reader does for its own side.
+            # The counterparty's provider has missed these, so the reader answers for its own side.
             answers = [offer(Act.CONFIRM_FIGURES, unknown)] if is_one_sided else []
         groups.append(OpenConflict(own, firm is role, tuple(answers), is_one_sided))
     return groups
@@ -188,22 +179,6 @@ def _offer_answer(
     every: Sequence[Conflict], unanswered: Sequence[Conflict], act: Act, covered: tuple[Conflict, ...]
 ) -> ConflictAnswer:
     return ConflictAnswer(act, covered, find_summary_position(every, unanswered, set(covered)))
-
-
-def _list_other_trades(
-    conflicts: Sequence[Conflict],
-    offer: Callable[[Act, tuple[Conflict, ...]], ConflictAnswer],
-    *,
-    reads_marks: bool,
-) -> Iterator[ConflictAnswer]:
-    """Yield the answers that a message is about another trade. reads_marks: both firms' providers do."""
-    for same in split_by_message(conflicts):
-        if same[0].is_tied:
-            continue
-        answer = offer(Act.ANOTHER_TRADE, same)
-        # Release 0.9.0 would go on holding for a message beyond the summary, and nobody could answer that.
-        if reads_marks or all(one.position <= answer.upto for one in same):
-            yield answer
 
 
 def split_by_message(conflicts: Iterable[Conflict]) -> list[tuple[Conflict, ...]]:

@@ -24,7 +24,6 @@ from node.pipeline.settlement.fund_status import (
 from node.pipeline.settlement.holds import get_need
 from node.pipeline.settlement.missing_details import list_failing_differences
 from node.pipeline.settlement.records import find_instruction
-from node.pipeline.settlement.ssi_disclosure import can_disclose
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.pipeline.trade_view.own_terms import ARE_AGREED
 from node.reporting.breaks.bilingual_text import words
@@ -196,17 +195,12 @@ def _of_detail(
 _TURNS = {Turn.OURS: Acts.YOU, Turn.THEIRS: Acts.THEY, Turn.BOTH: Acts.BOTH}
 
 
-def _describe_missing(
-    view: StoreReader, trade: IndexedTrade, field: str, reader: Role, name: str
-) -> tuple[Acts, FailText]:
+def _describe_missing(trade: IndexedTrade, field: str, reader: Role, name: str) -> tuple[Acts, FailText]:
     """Say who supplies a missing detail, and how. A sponsor supplies its guest's."""
     acts = who_supplies(knows_best(field), reader)
     if acts is Acts.THEY and is_guest_id(trade.investor if reader is Role.BROKER else trade.broker):
         return Acts.YOU, describe_fail("fail_missing_guest", detail=detail_name(field), name=name)
-    text, firms = describe_detail("fail_missing", field, acts, name), (trade.broker, trade.investor)
-    if acts is Acts.THEY and not can_disclose(view.connection, view.network_state.now, firms):
-        text = text._replace(step=words("fail_missing_earlier_release_step", name=name))
-    return acts, text
+    return acts, describe_detail("fail_missing", field, acts, name)
 
 
 def _instructed(
@@ -228,7 +222,7 @@ def _instructed(
             yield SettlementIssue(trade, one.account, None, Acts.YOU, fail_text)
         case Standing.INCOMPLETE:
             for field in (field for field in one.lacks if field != DISPUTED):
-                acts, fail_text = _describe_missing(view, trade, field, reader, name)
+                acts, fail_text = _describe_missing(trade, field, reader, name)
                 yield SettlementIssue(trade, one.account, field, acts, fail_text, is_held=True)
         case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
             code = "fail_dropped" if one.state is State.CANCELLED else "fail_rejected"

@@ -12,7 +12,6 @@ from typing import Final
 from pydantic import TypeAdapter
 
 from node.consortium.network_state.state import NetworkState
-from node.consortium.securities.trade_market import INTERNATIONAL
 from node.consortium.setup.market_drift import (
     CycleDeparture,
     CycleUpdate,
@@ -25,8 +24,6 @@ from node.consortium.setup.market_drift import (
 from node.consortium.setup.settings import NodeSettings
 from node.consortium.setup.shipped_markets import get_shipped_folder, load_shipped
 from node.core.store.store import read_setting, save_setting
-from node.pipeline.publishing.capabilities import Capability, list_lacking
-from node.pipeline.publishing.upgrade_state import is_pending
 
 _RECORD: Final = "cycle departures"
 _DAYS_NAMED: Final = 3
@@ -53,33 +50,6 @@ def list_market_notices(
             "have a queue item. To follow the market, they sign rules without [rules.settlement]: one by "
             "`yakujo propose rules`, the other by approving that"
         )
-
-
-def list_waiting_markets(
-    connection: sqlite3.Connection, settings: NodeSettings, state: NetworkState, today: date
-) -> Iterator[str]:
-    """Yield why a shipped market, of which a notice tells, cannot be proposed yet."""
-    for one in list_market_updates(state, load_shipped(), today, settings.ignore_shipped):
-        if not isinstance(one, NewMarket) or not state.now.markets:
-            continue
-        if obstacle := find_release_obstacle(connection, state, settings.sp, one.market.securities):
-            yield f"market {one.market.name} cannot be proposed yet, because {obstacle}"
-
-
-def find_release_obstacle(
-    connection: sqlite3.Connection, state: NetworkState, sp: str, securities: Sequence[str]
-) -> str:
-    """Return why a first market for XS bonds must wait for a node's upgrade; else empty."""
-    is_known = any(INTERNATIONAL in one.securities for one in state.now.markets)
-    if is_known or INTERNATIONAL not in securities:
-        return ""
-    others = [one.sp for one in state.now.nodes if one.sp != sp]
-    if names := " and ".join(list_lacking(connection, Capability.CURRENCY_CALENDARS, others)):
-        return f"the release of {names} ignores the holidays of a bond's currency: wait for the upgrade"
-    # The earlier release, to which this node can still go back, would ignore them too.
-    if is_pending(connection, sp) and list_lacking(connection, Capability.CURRENCY_CALENDARS, [sp]):
-        return "this node's upgrade is not final: run `yakujo node finalize` first"
-    return ""
 
 
 def describe_departure(departure: CycleDeparture) -> str:

@@ -43,7 +43,6 @@ from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.ssis.ssi_readers import list_ssi_findings
 from node.reporting.audit.nightly import read_report
 from node.reporting.audit.scrub import ScrubReport
 from node.reporting.inspection.archive_status import (
@@ -63,7 +62,6 @@ from node.reporting.inspection.heartbeat import CatchUpProgress, Heartbeat, Oper
 from node.reporting.inspection.host_status import HostStatus, read_host_status
 from node.reporting.inspection.market_notices import (
     list_market_notices,
-    list_waiting_markets,
     read_departures,
 )
 from node.reporting.inspection.members import (
@@ -295,10 +293,7 @@ def _of_disks(view: StoreReader) -> dict[str, Any]:
 
 def _market_notices(view: StoreReader) -> tuple[str, ...]:
     today, recorded = current_time(view.zone).date(), read_departures(view.connection)
-    return (
-        *list_market_notices(view.settings, view.network_state, today, recorded),
-        *list_waiting_markets(view.connection, view.settings, view.network_state, today),
-    )
+    return tuple(list_market_notices(view.settings, view.network_state, today, recorded))
 
 
 def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
@@ -408,7 +403,6 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
         yield from client.link.list_state_findings(client.name, view.settings.data_folder / client.link.kind)
     yield from list_mirror_findings(view.settings, view.network_state)
     yield from list_unsigned_rules(view.network_state, view.settings.sp)
-    yield from list_ssi_findings(connection, view.network_state, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     query = "SELECT MIN(received) FROM raw WHERE state = 'stored'"
     row = connection.execute(declare(query, "raw")).fetchone()

@@ -8,29 +8,15 @@ from typing import Final
 
 from pydantic import TypeAdapter
 
+from canonical.contracts import CONTRACTS
 from node.consortium.network.act_descriptions import short_contract
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.core.base.version import read_release
 from node.core.store.store import drop_setting, read_setting, save_setting
-from node.pipeline.publishing.capabilities import Capability, read_names
+from node.pipeline.publishing import capabilities
 from node.pipeline.publishing.upgrade_state import is_pending, read_upgrade
 
-PROTECTIONS: Final = {
-    Capability.GENERATION_SALT: "new trade ids after a rebuilt ledger",
-    Capability.TABLE_ANSWERS: "answers about a table on the page",
-    Capability.DISCREPANCY_FIELDS: "the fields in which a custodian reports a discrepancy",
-    Capability.CURRENCY_CALENDARS: "a market of international (XS) bonds",
-    Capability.PAIRINGS: "pairing instructions after a recovery",
-    Capability.CLEARANCES: "clearing a possible duplicate or an unapproved SSI",
-    Capability.DISCLOSED_SSIS: "SSIs that a counterparty discloses",
-    Capability.CLOSED_DAYS: "holding a trade that settles on a closed day",
-    Capability.CONFLICTS: "answering a conflict with a firm's own message",
-    Capability.ANSWER_PACKS: "packing custodians' answers",
-    Capability.WITHDRAWALS: "withdrawing an outdated instruction from the queue of a link that is down",
-    Capability.OBJECTIONS: "holding both sides' instructions for an objection or a raised fund",
-    Capability.ORDER_TOTALS: "holding a trade that a working order's bust leaves uncovered",
-}
 _MATCHING: Final = "voting for a new matching version"
 _AWAITED: Final = "upgrade awaits"  # a setting
 
@@ -75,6 +61,8 @@ class PendingUpgrade(OutputModel):
             yield f"The members have voted for {self.new_matching}, which your earlier release lacks."
         if self.follows is not None:
             yield f"This node follows its owner: run `yakujo node finalize` at {self.follows}."
+        elif self.final_after is None and self.awaited_hosts and not self.is_held:
+            yield "Clients' messages stay unread until no host holds it back. It is then final at once."
         elif self.final_after is None:
             yield "Run `yakujo node finalize` when you no longer need the way back."
         elif self.awaited_hosts:
@@ -92,18 +80,22 @@ def read_pending_upgrade(
     connection: sqlite3.Connection, state: NetworkState, sp: str
 ) -> PendingUpgrade | None:
     """Return the state of this node's upgrade; None if it is final, or the node has never run."""
-    upgrade, names = read_upgrade(connection, sp), read_names(connection, sp)
+    upgrade, names = read_upgrade(connection, sp), capabilities.read_names(connection, sp)
     if upgrade.is_final if upgrade is not None else (names is None and sp not in state.installed):
         return None
-    owner, is_held = state.provider_of(sp), upgrade is not None and upgrade.is_held
+    owner, is_held = state.provider_of(sp), upgrade is not None and upgrade.has_way_back and upgrade.is_held
     voted = (one.contract for one in state.contracts.all[1:] if one.contract is not None)
     lacked = next((one for one in voted if one not in state.installed.get(sp, (one,))), None)
+    is_timed = upgrade is not None and upgrade.has_way_back and not is_held and owner == sp
+    waiting = [one.protection for one in capabilities.CAPABILITIES]
+    if len(state.installed.get(sp, ())) < len(CONTRACTS):
+        waiting.append(_MATCHING)
     return PendingUpgrade(
         release=read_release(),
-        final_after=upgrade.last_open_day if upgrade is not None and not is_held and owner == sp else None,
+        final_after=upgrade.last_open_day if upgrade is not None and is_timed else None,
         is_held=is_held,
         follows=owner if owner != sp else None,
-        waiting=(*(PROTECTIONS[one] for one in Capability if one not in (names or ())), _MATCHING),
+        waiting=tuple(waiting),
         awaited_hosts=_HOSTS.validate_json(read_setting(connection, _AWAITED) or "[]"),
         new_matching=short_contract(lacked) if lacked else None,
     )

@@ -56,7 +56,7 @@ class YakujoProgram:
         return code, output.decode()
 
     async def read_release(self) -> str:
-        """Return the release's version; other text for the first release, which lacks the option."""
+        """Return the release's version; other text if the program prints none."""
         _, output = await self.run("--version", codes=range(256))
         return "".join(output.split()[1:2])
 

@@ -29,7 +29,7 @@ A member misbehaves:
 
 Upgrades under load:
     upgrade                                   to the next matching version
-    program_upgrade, release_setup            from another release, and back
+    program_upgrade, release_setup            from the previous release, and back
 """
 
 from collections.abc import Awaitable, Callable

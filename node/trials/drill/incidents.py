@@ -11,7 +11,6 @@ from typing import Final
 from node.consortium.setup.cards import CARD_FILE
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.core.base.command_protocol import SOCKET_FILE
-from node.operations.recovery.downgrade import downgrade
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS
 from node.trials.demo.providers import DemoProvider
@@ -118,21 +117,11 @@ async def lose_keys(scene: IncidentContext) -> None:
         )
 
 
-async def roll_back_release(scene: IncidentContext) -> None:
-    """Downgrade a random node's store for an earlier release; then restore and restart the node."""
-    provider = scene.pick_provider()
-    await scene.stage.end(provider.sp)
-    # The command would refuse, as the drill's matching version is the newest. This release restores it.
-    await asyncio.to_thread(downgrade, provider.data)
-    await scene.stage.restore(provider.sp)
-
-
 INCIDENTS: Final[dict[str, Callable[[IncidentContext], Awaitable[None]]]] = {
     "a lost store": lose_store,
     "an older backup": restore_older_backup,
     "a replaced host": replace_host,
     "lost keys": lose_keys,
-    "a release rollback": roll_back_release,
 }
 
 

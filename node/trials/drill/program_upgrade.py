@@ -1,4 +1,4 @@
-"""Drill: a network upgrades from another release node by node under load; then one node rolls back.
+"""Drill: a network upgrades from the previous release node by node under load; then one node rolls back.
 
 The steps are those of docs/operators/upgrade.md.
 """
@@ -8,11 +8,13 @@ import shutil
 import time
 from collections.abc import Iterator, Mapping
 from itertools import combinations
+from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.core.store.reversal import PREVIOUS_RELEASE
+from node.core.base.version import PREVIOUS_RELEASE
 from node.trials.demo.custodians import build_custodian_settings, list_instruction_files, submit_ssis
+from node.trials.demo.errors import DemoError
 from node.trials.demo.ledger_view import count_rows, query_store
 from node.trials.demo.market import BROKER, MANAGER_G, PROVIDERS
 from node.trials.demo.program import YakujoProgram, current_program, find_program
@@ -37,8 +39,7 @@ _AGREED: Final = """
 
 async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Upgrade each node from `asked.program` and roll one back, trading `asked.seconds` between steps."""
-    assert asked.program is not None
-    old, new = find_program(asked.program), current_program()
+    old, new = await _find_previous(asked.program), current_program()
     plans = plan_mixed_trades(ROUNDS) + plan_matches(MANAGER_G, 3 * ROUNDS)
     Random(asked.seed).shuffle(plans)  # noqa: S311 - reproducible test data
     account.tell(f"{old.command[0]} sets up three providers")
@@ -84,6 +85,14 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
         account.check(text, _instructed_otherwise(stage.providers[BROKER.sp]))
 
 
+async def _find_previous(folder: Path | None) -> YakujoProgram:
+    assert folder is not None, "the drill was asked to start from another release"
+    program = find_program(folder)
+    if await program.read_release() != PREVIOUS_RELEASE:
+        raise DemoError(f"{folder} is not release {PREVIOUS_RELEASE}, and a node runs beside no other")
+    return program
+
+
 def _instructed_otherwise(provider: DemoProvider) -> Iterator[str]:
     [(since,)] = query_store(provider, "SELECT since FROM instructing")
     agreed = dict(query_store(provider, _AGREED))
@@ -124,21 +133,14 @@ async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
     provider, began = stage.providers[sp], time.monotonic()
     folder = str(provider.folder)
     await stage.end(sp)
-    if await program.read_release() == PREVIOUS_RELEASE:
-        await provider.program.run("node", "downgrade", folder, "--to", program.command[0])
-        downgraded = time.monotonic()
-    else:
-        await provider.program.run("node", "downgrade", folder)
-        downgraded = time.monotonic()
-        await program.run("restore", folder)
-    restored = time.monotonic()
+    await provider.program.run("node", "downgrade", folder, "--to", program.command[0])
+    downgraded = time.monotonic()
     provider.program = program
     await stage.start(sp)
     served = time.monotonic()
     stage.account.tell(
         f"{sp}: a pause of {served - began:.1f} s: {downgraded - began:.1f} s to stop and for `yakujo"
-        f" node downgrade`, {restored - downgraded:.1f} s for `yakujo restore`, {served - restored:.1f} s to"
-        " start"
+        f" node downgrade`, {served - downgraded:.1f} s to start"
     )
 
 

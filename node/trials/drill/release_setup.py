@@ -1,7 +1,4 @@
-"""Setup of providers' folders by any release, using that release's documented commands.
-
-providers = await found_providers(find_program(Path("yakujo-0.1")), folder)
-"""
+"""Setup of providers' folders by this release or the previous one, with its documented commands."""
 
 import shutil
 from collections.abc import Iterator, Sequence
@@ -16,7 +13,6 @@ from node.trials.demo.market import (
     MANAGER_G,
     PROVIDER_BICS,
     PROVIDERS,
-    RULES,
     DemoFirm,
     build_network_plan,
 )
@@ -25,7 +21,7 @@ from node.trials.demo.provider_setup import configure_providers
 from node.trials.demo.providers import DemoProvider
 
 TRADING: Final = (*FIRMS, MANAGER_G)
-"""The firms of the upgrade drill, on what the first release supports: FIX, the API, CSV and ISO 20022."""
+"""The firms of the upgrade drill: FIX, the API, CSV and ISO 20022."""
 
 
 async def found_providers(
@@ -69,10 +65,6 @@ def _cards(folder: Path, trading: Sequence[DemoFirm], members: Sequence[str]) ->
 
 
 def _plan() -> dict[str, Any]:
-    """Return the demo's plan without the `agreeing` rule, which the first releases lack."""
-    planned = build_network_plan((MANAGER_G,))
-    rules = {name: rule for name, rule in RULES.items() if name != "agreeing"}
-    relationships = [{**one, "rules": rules} for one in planned["relationships"]]
     # After Tokyo's shipped deadline, the clients would get reminders, which the scenario does not expect.
     deadlines: dict[str, object] = {"from_trade_date": "2026-01-01", "remind_at": []}
-    return {**planned, "relationships": relationships, "deadlines": [deadlines]}
+    return {**build_network_plan((MANAGER_G,)), "deadlines": [deadlines]}

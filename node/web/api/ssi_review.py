@@ -25,7 +25,6 @@ from node.pipeline.settlement.ssi_gaps import describe_gaps
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import KEYS, VALUES, format_ssi
 from node.pipeline.ssis.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.trade_view.stated_funds import read_funds
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.store_reader import StoreReader
@@ -89,14 +88,11 @@ class SsiReviewer:
         self._owner = view.network_state.public.sponsors.get(lei, lei)  # of the instructions
         self.current = list_ssis(view.connection, lei)
         self.funds = SsiFunds(view.network_state, lei)
-        self.has_chains = supports_chains(view.connection, view.network_state, lei)
         self._before = SsiBook(self.current)
 
     def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] = str) -> MergedSsis:
         """Work out the changes that rows make."""
-        return merge_ssi_rows(
-            rows, self.current, self.funds.find_code, has_chains=self.has_chains, normalize=normalize
-        )
+        return merge_ssi_rows(rows, self.current, self.funds.find_code, normalize=normalize)
 
     def describe_gaps(self, changes: Sequence[StandingDetail]) -> list[tuple[str, str]]:
         """Say what changed SSIs still lack, in English and Japanese."""

@@ -15,12 +15,10 @@ from canonical.identifiers import AccountScheme, FundAccount
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.checks import check_change, find_obstacle, read_current
 from node.pipeline.funds.custodians import select_holders
-from node.pipeline.funds.directory import FundDirectory, is_counterparty, list_investors
+from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import format_code
-from node.pipeline.funds.shared_lists import list_outdated_providers
 from node.pipeline.ssis.ssi import find_change
 from node.pipeline.ssis.ssi_input import CHAIN
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.terms.code_lookup import try_validate
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.funds import FundsQuery, describe_effect, load_funds
@@ -127,9 +125,7 @@ def _show_form(view: StoreReader, reader: Viewer, typed: Mapping[str, str], **mo
         "schemes": tuple(AccountScheme),
         "custodians": list_custodians(view, reader.rights.institution),
         "ssi_fields": [name for name in SSI_FIELDS if name not in CHAIN],
-        "chain": CHAIN
-        if supports_chains(view.connection, view.network_state, reader.rights.institution)
-        else (),
+        "chain": CHAIN,
         "is_still": True,
     }
     values |= {"errors": dict[str, str](), "effect": None, "alias": "", "today": ""}
@@ -161,12 +157,10 @@ def _show_change(view: StoreReader, reader: Viewer, query: _Query) -> ViewResult
 def _describe_firm(view: StoreReader, reader: Viewer) -> dict[str, Any]:
     firm, state = reader.rights.institution, view.network_state
     obstacle = find_obstacle(view.connection, state, firm)
-    brokers = (one.lei for one in state.now.institutions if is_counterparty(state, one.lei, firm))
     return {
         "is_broker": firm not in list_investors(state, firm),
         "obstacle": _translate(obstacle, reader) if obstacle else "",
         "can_propose": obstacle is None and reader.person.may(Permission.ACT),
-        "outdated": [view.name_of(lei) for lei in brokers if list_outdated_providers(state, lei)],
     }
 
 

@@ -32,7 +32,6 @@ from node.web.page.sources import PageData
 from node.web.page.upload_preview import describe, format_number
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.workflow.action_handlers.protocol import ActionStatus, request_approval
-from node.workflow.action_handlers.table_answers import list_older_providers
 from node.workflow.trade_actions.approval import DAYS_BACK
 from node.workflow.uploads.link_questions import (
     fill_form,
@@ -106,7 +105,6 @@ async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRes
             "may_act": reader.person.may(Permission.ACT),
             "proposals": [_show_proposal(view, reader, one) for one in proposals],
             "links": [_show_link(view, one, call.query) for one in clients],
-            "older": list_older_providers(view, lei),
             "told": status if status in set(ActionStatus) - {ActionStatus.BAD_REASON} else "",
             "days": DAYS_BACK,
             "describe": describe,

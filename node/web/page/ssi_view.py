@@ -166,7 +166,7 @@ def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[
         "currencies": sorted(MINOR_UNITS),
         "further": [name for name in ("security", *VALUES) if name not in (*_USUAL, *CHAIN)],
         "usual": _USUAL,
-        "chain": CHAIN if reviewer.has_chains else (),
+        "chain": CHAIN,
         "waiting": [_build_pending(reviewer, one, reader, ZoneInfo(sources.time_zone)) for one in pending],
         "is_still": bool(pending),  # a review must not change while it is read
         "filled": [name for name in VALUES if any(row.fields[name] for row in rows)],

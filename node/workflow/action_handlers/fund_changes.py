@@ -22,7 +22,6 @@ from node.pipeline.funds.custodians import has_distinct_bics, select_holders
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange
 from node.pipeline.preview.previewer import PlannedChange
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.action_handlers.ssi_changes import may_change, propose_change
@@ -93,10 +92,6 @@ def draft_change(view: StoreReader, firm: str, request: FundRequest) -> FundDraf
         errors = dict(_check_request(firm, request, change)) | errors
         if firm == investor and (text := _check_custodian(custodians, request, fund)):
             errors["custodian"] = text
-        if any(one.has_chain for one in request.ssis) and not supports_chains(
-            view.connection, view.network_state, firm
-        ):
-            errors[""] = CodedText("funds_no_chains")
     if not errors and fund == before and not request.ssis:
         errors[""] = CodedText("funds_unchanged")
     ssis = tuple(one.model_copy(update={"account": fund.account.code}) for one in request.ssis)

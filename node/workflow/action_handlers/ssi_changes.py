@@ -37,7 +37,6 @@ from node.pipeline.ssis.ssi import (
     next_decision_number,
 )
 from node.pipeline.ssis.ssi_merge import SsiFunds
-from node.pipeline.ssis.ssi_readers import supports_chains
 from node.pipeline.trade_notes.user_action import UserAction, queue_user_action
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.late_answers import build_advance_answers
@@ -64,16 +63,11 @@ async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping
     if not 1 <= len(details) <= DETAILS_MAX:
         return ActionResponse(ActionStatus.CHANGED)
 
-    def is_supported() -> bool:
+    def has_known_funds() -> bool:
         with tools.view() as view:
-            has_chain = any(one.has_chain for one in details)
-            unknown = SsiFunds(view.network_state, person.rights.institution).list_unknown(details)
-            return not unknown and (
-                not has_chain
-                or supports_chains(view.connection, view.network_state, person.rights.institution)
-            )
+            return not SsiFunds(view.network_state, person.rights.institution).list_unknown(details)
 
-    if not await asyncio.to_thread(is_supported):
+    if not await asyncio.to_thread(has_known_funds):
         return ActionResponse(ActionStatus.FORBIDDEN)
     return ActionResponse(await propose_change(tools, person, details))
 

@@ -11,9 +11,7 @@ from hashlib import sha256
 from typing import Any
 
 from node.pipeline.clients.table_answers import REREAD, TABLE_ANSWERS, AnswerChange, load_answers
-from node.pipeline.publishing.capabilities import Capability, list_lacking
 from node.pipeline.trade_notes.user_action import WORDS_CHARACTERS, UserActionKind
-from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import PreparedAction, submit
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
@@ -50,7 +48,7 @@ def _build_change(
     tools: HandlerContext, institution: str, what: Mapping[str, Any]
 ) -> AnswerChange | ActionStatus:
     with tools.view() as view:
-        if not is_served_here(view, institution) or list_older_providers(view, institution):
+        if not is_served_here(view, institution):
             return ActionStatus.FORBIDDEN
         if "reread" in what:
             chosen = select_rereadable(view, institution, what["reread"])
@@ -67,9 +65,3 @@ def _build_change(
             if name_form_field(client, name) == what["withdraw"]
         }
     return AnswerChange(layout=client.layout_id, answers=answers) if answers else ActionStatus.CHANGED
-
-
-def list_older_providers(view: StoreReader, institution: str) -> list[str]:
-    """List the firm's other providers whose release would show an approved answer as lapsed."""
-    others = {one.sp for one in view.network_state.now.by_lei[institution].delegations} - {view.settings.sp}
-    return list_lacking(view.connection, Capability.TABLE_ANSWERS, sorted(others))

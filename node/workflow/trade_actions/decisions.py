@@ -52,7 +52,7 @@ def list_decisions(
         yield TradeAction(Act.RELEASE, (), instructions=on_hold, key=key)
 
     # Those that wait for the custodian's link are taken over together too.
-    if untaken := list_untaken(view.connection, view.network_state.now, view.settings.sp, lei, trade):
+    if untaken := list_untaken(view.connection, view.settings.sp, lei, trade):
         queued = tuple(record.instruction for record in untaken)
         key = _digest(Act.TAKE_OVER, *(instruction.reference for instruction in queued))
         yield TradeAction(Act.TAKE_OVER, (), instructions=queued, key=key)

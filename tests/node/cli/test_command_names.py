@@ -29,10 +29,7 @@ TEXTS = (
 )
 ABOUT_EARLIER_RELEASES = {
     "docs/operators/upgrade.md",
-    "node/cli/downgrade.py",
     "node/core/store/file.py",
-    "node/operations/recovery/downgrade.py",
-    "node/trials/drill/program_upgrade.py",
 }
 GENERATED_FROM_HELP = "docs/appendix/commands.md"
 DOMAIN_LABEL = re.compile(r"`yakujo [a-z ]+ 1\b")  # part of a digest or a key, so it never changes

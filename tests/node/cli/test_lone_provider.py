@@ -46,7 +46,6 @@ def test_an_interrupted_join_is_repeated_with_the_same_keys(tmp_path: Path):
     (second / "node.toml").unlink()
     assert yakujo("network", "join", file, second, *options) == joined
     assert errors(first) == errors(second) == []
-    assert "earlier releases do not support" in yakujo("node", "downgrade", first).stderr
     assert yakujo("network", "join", file, first, *options).returncode == 2
     assert yakujo("network", "join", first / "network.toml", second, *options).returncode == 2
 

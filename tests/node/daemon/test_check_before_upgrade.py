@@ -28,11 +28,12 @@ def test_each_release_has_its_keys_and_clients_checked(archive: Path, tmp_path: 
     client = node / "clients/broker-files.toml"
     client.write_text(client.read_text().replace('mappings = "fix44"', 'mappings = "fix99"'))
     before = read_files(node)
-    [(subject, text)] = list_findings(node, "error")
-    assert (subject, "fix99" in text) == ("client broker-files", True)
+    errors = dict(list_findings(node, "error"))
+    assert "fix99" in errors.pop("client broker-files")
+    has_markets = "[[markets]]" in (node / "network.toml").read_text(encoding="utf-8")  # from 0.8.0 on
+    assert list(errors) == ([] if has_markets else ["matching"]), "that release also brought matching/8"
     passed = dict(list_findings(node, "ok")).keys()
     assert {"keys", "client manager-cp932"} <= passed
-    has_markets = "[[markets]]" in (node / "network.toml").read_text(encoding="utf-8")  # from 0.8.0 on
     assert ("markets" in passed) is not has_markets, "only a network without markets is told so"
     assert read_files(node) == before
     (node / "keys/sp.key").unlink()
@@ -53,7 +54,7 @@ def test_a_running_node_of_an_earlier_release_is_checked_with_its_ledger(tmp_pat
     with closing(sqlite3.connect(node / "data/yakujo.db")) as writer:
         writer.execute("BEGIN IMMEDIATE")
         warnings = dict(list_findings(node, "warning"))
-        assert list_findings(node, "error") == []
+        assert list(dict(list_findings(node, "error"))) == ["matching"]
         assert writer.execute("PRAGMA user_version").fetchone() == (19,)
     assert "guessed the action codes R = cancel" in warnings["client numbered"]
     assert "earlier release" in warnings["data"]

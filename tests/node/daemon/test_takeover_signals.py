@@ -2,7 +2,6 @@
 
 import asyncio
 import re
-import shutil
 from collections import Counter
 from contextlib import closing
 from dataclasses import replace
@@ -23,7 +22,6 @@ from scenes.nodes.standby_hosts import (
     enabled,
     take_over,
     two_hosts,
-    vote_for_takeover,
     waiting,
 )
 from scenes.peers.fix_peers import free_port
@@ -33,8 +31,7 @@ from scenes.stores.plain_store import open_sqlite
 from adapters.links.http.access import token_digest
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ApiSettings, ClientSettings
-from node.core.store.store import STORE_FILE, StoreError
-from node.operations.recovery.downgrade import downgrade
+from node.core.store.store import STORE_FILE
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.members import list_member_statuses
@@ -178,25 +175,6 @@ async def test_other_members_report_the_missing_replica(tmp_path: Path):
         await until(lambda: "one replica less" in scene.sp3.alarms().get("standby/replica/sp1", ""))
         await hosts.a.start()
         await until(lambda: "standby/replica/sp1" not in scene.sp3.alarms())
-
-
-async def test_no_member_can_downgrade_once_takeover_is_enabled(tmp_path: Path):
-    """An earlier release would count the blocks of a superseded host. One vote is not enough."""
-    async with two_hosts(tmp_path) as hosts:
-        sp2, sp3 = hosts.scene.sp2, hosts.scene.sp3
-        await until(lambda: len(sp2.rows("SELECT 1 FROM act")) == 3)
-        vote_for_takeover(sp2)
-        await until(lambda: len(sp3.rows("SELECT 1 FROM act")) == 4)
-        await sp3.stop()
-        shutil.copytree(sp3.folder, tmp_path / "before")
-        await sp3.start()
-        vote_for_takeover(sp3)
-        await until(lambda: active_host(sp3) == "a")
-    downgrade(tmp_path / "before")
-    head = sp3.head()
-    with pytest.raises(StoreError, match="enabled takeover"):
-        downgrade(sp3.folder)
-    assert sp3.head() == head
 
 
 async def test_the_new_host_soon_reports_that_the_ledger_lacks_a_replica(tmp_path: Path):

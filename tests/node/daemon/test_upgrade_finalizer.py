@@ -12,12 +12,13 @@ from unittest.mock import patch
 import pytest
 from scenes.ledger.forged_blocks import publish_entries
 from scenes.ledger.versions import BY_NAME, activate, vote
+from scenes.messages.messages import report
 from scenes.nodes.added_nodes import add_node, read_state
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import network
 from scenes.nodes.scene import Node, Scene, in_folder, running, until
 from scenes.nodes.standby_hosts import enabled, take_over, two_hosts
-from scenes.nodes.upgrades import OF_0_9_0, finalize, read_pending, upgrade
+from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, finalize, read_pending, upgrade
 
 from canonical.calendar import Calendar
 from node.consortium.network.act import ActivateContract
@@ -28,15 +29,15 @@ from node.daemon import upgrade_finalizer
 from node.daemon.host_monitor import HostMonitor
 from node.operations.governance.act_submission import ActSubmissionError, _check
 from node.operations.recovery.restore import restore_store
+from node.pipeline.publishing import capabilities
 from node.pipeline.publishing.capabilities import Capability, list_lacking, read_names
-from node.pipeline.publishing.upgrade_state import FINAL, find_last_open_day
+from node.pipeline.publishing.upgrade_state import find_last_open_day
 from node.pipeline.replica.announcements import AnnouncementHandler
 from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.upgrade_status import PROTECTIONS
 
-NEW = {"currency-calendars", "objections", "order-totals", "withdrawals"}
+NEW = Capability("new-record", "a protection that needs a new record")
 NINTH = BY_NAME["matching/9"].id
 RELEASE = read_release()
 POLL = 0.05
@@ -45,6 +46,7 @@ POLL = 0.05
 @pytest.fixture(autouse=True)
 def quick_polls(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(upgrade_finalizer, "POLL_SECONDS", POLL)
+    monkeypatch.setattr(capabilities, "CAPABILITIES", (NEW,))
 
 
 @pytest.fixture
@@ -63,17 +65,16 @@ def set_day(scene: Scene, day: int) -> None:
         node.clock = ticks.__next__
 
 
-def lacking(reader: Node, sp: str) -> set[str]:
-    """Return the capabilities that a node does not use with another."""
+def is_capable(reader: Node, sp: str) -> bool:
+    """Return whether a node writes the new record for another."""
     with closing(reader.reading()) as connection:
-        return {one.value for one in Capability if list_lacking(connection, one, [sp])}
+        return not list_lacking(connection, NEW, [sp])
 
 
 def is_final(scene: Scene, sp: str = "sp1") -> bool:
     """Return whether another member sees all of a node's upgrade. It must see all of it or nothing."""
-    seen = lacking(scene.sp3, sp), NINTH in read_state(scene.sp3).installed[sp]
-    assert seen in ((set(), True), (NEW, False))
-    return seen[1]
+    assert is_capable(scene.sp3, sp) == (NINTH in read_state(scene.sp3).installed[sp])
+    return is_capable(scene.sp3, sp)
 
 
 async def poll(scene: Scene) -> None:
@@ -90,7 +91,7 @@ async def test_a_new_network_is_final_from_the_start(scene: Scene):
 async def test_only_the_command_announces_what_is_new(scene: Scene):
     await upgrade(scene, scene.sp1)
     assert not is_final(scene)
-    assert len(read_pending(scene.sp1).waiting) == len(NEW) + 1  # and the matching version
+    assert read_pending(scene.sp1).waiting == (NEW.protection, "voting for a new matching version")
     with closing(scene.sp1.reading()) as connection:
         view = StoreReader(scene.sp1.settings, scene.sp1.network, connection)
         members = read_node_status(view).members
@@ -106,14 +107,21 @@ async def test_only_the_command_announces_what_is_new(scene: Scene):
     assert (is_final(scene), read_pending(scene.sp1)) == (True, None)
 
 
-@pytest.mark.parametrize("names", [("clearances", "generation-salt"), None], ids=["0.6.0", "0.5.0"])
-async def test_a_node_that_skips_releases_keeps_what_it_had(scene: Scene, names: tuple[str, ...] | None):
+@pytest.mark.parametrize("names", [PENDING_0_10_0, OF_0_9_0, None], ids=["0.10.0, pending", "0.9.0", "0.5.0"])
+async def test_a_node_that_skips_a_final_release_is_final_at_once(
+    scene: Scene, names: tuple[str, ...] | None
+):
     scene.sp1.change("DELETE FROM setting WHERE name = 'upgrade/sp1'")  # it has never run this release
     await upgrade(scene, scene.sp1, names=names)
-    assert lacking(scene.sp3, "sp1") == {*NEW, *OF_0_9_0} - {*(names or ())}
-    await finalize(scene.sp1)
-    await scene.settled()
-    assert is_final(scene)
+    await poll(scene)
+    assert (is_final(scene), read_pending(scene.sp1)) == (True, None)
+
+
+async def test_the_previous_release_finds_its_names_in_every_announcement(scene: Scene):
+    await upgrade(scene, scene.sp1)
+    with closing(scene.sp3.reading()) as connection:
+        for sp in ("sp1", "sp2"):
+            assert {*FINAL_0_10_0} - {*read_names(connection, sp)} == {"release-0-10-0"}
 
 
 async def test_it_becomes_final_after_five_business_days_unless_it_is_held(scene: Scene):
@@ -174,11 +182,9 @@ async def test_an_announcement_from_a_backups_outbox_does_not_undo_it(scene: Sce
     assert (is_final(scene), read_pending(scene.sp1)) == (True, None)
 
 
-@pytest.mark.parametrize(("kept", "expected"), [(tuple(Capability), True), (OF_0_9_0, False)])
-async def test_back_from_a_later_release_a_node_is_as_final_as_before(scene: Scene, kept, *, expected: bool):
-    later = CapabilitiesEntry((*map(str, kept), "pending-2026-11-27", "release-99-0-0"))
-    await publish_entries(scene, scene.sp1, later)
-    assert (read_pending(scene.sp1) is None, lacking(scene.sp3, "sp1") == set()) == (expected, expected)
+async def test_back_from_a_later_release_a_node_is_final(scene: Scene):
+    await publish_entries(scene, scene.sp1, CapabilitiesEntry(("pending-2026-11-27", "release-99-0-0")))
+    assert (read_pending(scene.sp1), is_capable(scene.sp3, "sp1")) == (None, True)
 
 
 async def test_a_vote_names_the_members_that_have_yet_to_finalize(scene: Scene):
@@ -197,18 +203,14 @@ async def test_status_tells_of_a_matching_version_that_the_others_have_voted_in(
     assert read_pending(scene.sp1).new_matching.startswith("matching/9")
 
 
-def test_each_capability_has_its_words_for_status():
-    assert set(PROTECTIONS) == set(Capability) == FINAL.capabilities
-
-
 async def test_an_added_node_holds_its_owner_back_and_then_follows_it(scene: Scene):
     added = await add_node(scene, "sp1-b")
     added.clock = scene.sp1.clock
     await upgrade(scene, scene.sp1, added)
     assert "run the command at sp1" in (await finalize(added)).refused[0]
     with patch.object(AnnouncementHandler, "announce"), patch.object(upgrade_finalizer, "announce_upgrade"):
-        await publish_entries(scene, added, CapabilitiesEntry(OF_0_9_0))
-        assert (await finalize(scene.sp1)).refused == ("host sp1-b runs 0.9.0 or earlier: upgrade it first",)
+        await publish_entries(scene, added, CapabilitiesEntry(FINAL_0_10_0))
+        assert (await finalize(scene.sp1)).refused == ("host sp1-b runs 0.10.0: upgrade it first",)
         assert "no silent host has this name" in (await finalize(scene.sp1, "sp1-b")).refused[0]
         await added.stop()
     await added.start()
@@ -225,10 +227,10 @@ async def test_an_added_node_holds_its_owner_back_and_then_follows_it(scene: Sce
 
 def report_as_0_9_0():
     """Let the standby omit its release."""
-    report = HostMonitor._report
+    build = HostMonitor._report
 
     def earlier(self: HostMonitor):
-        return report(self).model_copy(update={"release": None} if self._standby else {})
+        return build(self).model_copy(update={"release": None} if self._standby else {})
 
     return patch.object(HostMonitor, "_report", earlier)
 
@@ -288,3 +290,19 @@ async def test_a_standby_that_takes_over_keeps_waiting(tmp_path: Path):
         assert "does not respond" in (await finalize(hosts.b)).refused[0]
         await hosts.a.start()
         await until(lambda: hosts.a.is_standby and not read_pending(hosts.a).awaited_hosts)
+
+
+async def test_a_node_that_skips_a_release_reads_nothing_until_its_standby_has_followed(tmp_path: Path):
+    made = in_folder(tmp_path, MemoryLedger())
+    async with two_hosts(tmp_path, made) as hosts:
+        with report_as_0_9_0():
+            await upgrade(made, hosts.a, names=OF_0_9_0)
+            assert (await finalize(hosts.a, wait=True)).done  # which keeps no way back open
+            await hosts.a.arrives("broker", report("B-1"))
+            await until(lambda: "upgrade/blocked" in hosts.a.alarms())
+            await until(lambda: "sp1" in made.sp3.alarms().get("suspended/members", ""))
+            assert hosts.a.rows("SELECT state FROM raw") == [("stored",)]
+            assert "stay unread" in "".join(read_pending(hosts.a).iter_advice())
+        await until(lambda: not made.sp3.alarms())
+        await made.settled()
+        assert (is_final(made), hosts.a.rows("SELECT state FROM raw")) == (True, [("ordered",)])

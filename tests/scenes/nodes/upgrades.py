@@ -1,7 +1,8 @@
 """Let a scene's node run as an earlier release announces itself, and finalize its upgrade."""
 
 import asyncio
-from contextlib import closing
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, closing
 from unittest.mock import patch
 
 from node.consortium.network.act import InstalledContracts
@@ -14,17 +15,33 @@ from node.pipeline.contracts.versions import installed_contracts
 from node.pipeline.replica.announcements import AnnouncementHandler
 from node.reporting.inspection.upgrade_status import PendingUpgrade, read_pending_upgrade
 from scenes.ledger.forged_blocks import act, publish_entries
-from scenes.nodes.scene import Node, Scene, until
+from scenes.nodes.scene import Node, Scene
 
+# The names that each release announces.
 OF_0_9_0 = (
     "answer-packs", "clearances", "closed-days", "conflicts", "disclosed-ssis", "discrepancy-fields",
     "generation-salt", "pairings", "table-answers",
 )  # fmt: skip
+PENDING_0_10_0 = (*OF_0_9_0, "pending-2026-11-27", "release-0-10-0")
+FINAL_0_10_0 = (
+    *OF_0_9_0,
+    "currency-calendars",
+    "objections",
+    "order-totals",
+    "release-0-10-0",
+    "withdrawals",
+)
 
 
-async def upgrade(scene: Scene, *nodes: Node, names: tuple[str, ...] | None = OF_0_9_0) -> None:
-    """Let running nodes announce what 0.9.0 does, and restart them. names: the capabilities, if any."""
-    ids = tuple(one.id for one in installed_contracts().values() if int(one.name.partition("/")[2]) <= 8)
+@asynccontextmanager
+async def as_earlier_release(
+    scene: Scene, *nodes: Node, names: tuple[str, ...] | None
+) -> AsyncIterator[None]:
+    """Stop nodes after they have announced an earlier release, and start them again when the block ends.
+
+    names: None for a release without announcements. That release lacks the newest matching version.
+    """
+    ids = tuple(one.id for one in installed_contracts().values())[:-1]
     entries = [act(InstalledContracts(contracts=ids)), *([CapabilitiesEntry(names)] if names else [])]
     await scene.settled()
     with (
@@ -34,14 +51,16 @@ async def upgrade(scene: Scene, *nodes: Node, names: tuple[str, ...] | None = OF
         for node in nodes:
             await publish_entries(scene, node, *entries)
             await node.stop()
+    yield
     for node in nodes:
         await node.start()
-        await until(
-            lambda node=node: node.rows(
-                "SELECT 1 FROM setting WHERE name = ? AND instr(value, 'pending-')", f"capabilities/{node.sp}"
-            )
-        )
     await scene.settled()
+
+
+async def upgrade(scene: Scene, *nodes: Node, names: tuple[str, ...] | None = FINAL_0_10_0) -> None:
+    """Upgrade running nodes from the release that announces these names."""
+    async with as_earlier_release(scene, *nodes, names=names):
+        pass
 
 
 def read_pending(node: Node) -> PendingUpgrade | None:

@@ -14,7 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
-from scenes.nodes.running_node import free_ports
+from canonical.contracts import NEWEST, takes_new_messages
+from node.consortium.network.loader import load_network
+from scenes.nodes.running_node import as_data, free_ports, until, yakujo
 
 RELEASED = Path(__file__).parents[2] / "released"
 MOVES_ON = ("position", "root", "time", "contracts")  # of `yakujo trade stats`, as soon as a node runs
@@ -42,6 +44,16 @@ def with_free_ports(nodes: Sequence[Path]) -> dict[int, int]:
         moved = _PORT.sub(lambda found: str(new[int(found[0])]), text)
         file.write_text(re.sub(r"(?m)^after_days = \d+", "after_days = 36500", moved), encoding="utf-8")
     return new
+
+
+def vote_for_new_messages(*members: Path) -> None:
+    """Have running members vote for the newest matching version, if they were founded on too old a one."""
+    if takes_new_messages(load_network(members[0] / "network.toml").contract or ""):
+        return
+    for one in members:
+        until(lambda one=one: yakujo("propose", "contract", NEWEST, one).returncode == 0)
+    for one in members:
+        until(lambda one=one: "suspended/" not in str(as_data("status", one)["alarms"]))
 
 
 def at_recorded_time(stats: dict[str, Any]) -> AbstractContextManager[None]:

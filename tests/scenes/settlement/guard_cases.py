@@ -33,7 +33,6 @@ from canonical.settlement.standing_details import StandingDetail
 from node.consortium.encryption.cipher import SECRET_BYTES, DaySecret
 from node.consortium.encryption.document import DocumentKind, new_document
 from node.consortium.network_state.state import NetworkState
-from node.core.ledger.entry import CapabilitiesEntry
 from node.core.store import attempt_table, decrypted_table, delivery_table, instruction_table, set_aside
 from node.core.store.connections import connect_in_memory
 from node.core.store.file import SCHEMA
@@ -44,9 +43,7 @@ from node.pipeline.history.after_restore import mark_repeated_so_far
 from node.pipeline.history.sides import open_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.publishing.capabilities import Capability, forget_capabilities, record_capabilities
 from node.pipeline.publishing.outbox import queue_submission
-from node.pipeline.publishing.upgrade_state import FINAL, announce_upgrade
 from node.pipeline.settlement import due_messages, holds
 from node.pipeline.settlement.attempts import name_attempt
 from node.pipeline.settlement.decisions import build_cancelled
@@ -237,10 +234,10 @@ def _match(first: str, *later: str):
     store.execute("UPDATE instructing SET institution = ?", (INVESTOR,))
     store.execute("UPDATE instruction SET sender = '', recipients = '', dispatched = ''")
     store.execute("DELETE FROM delivery")
+    store.execute("DELETE FROM clearance WHERE note ->> 'question' = 'ssis'")
     store.execute("DELETE FROM outbox")
     for sp in SERVED:
         due_messages.start_recording(store, sp, 0)
-        record_capabilities(store, sp, 0, CapabilitiesEntry(tuple(Capability)), has_run=False)
     _add_block(store, 0, TRADE_DATE.day)
     store.execute("COMMIT")
     store.execute("BEGIN")
@@ -586,10 +583,6 @@ FACTS = {
     "other_joined_since": lambda case: _join(case, _build_state()),
     "not_served": lambda case: setattr(case.deliveries, "sp", ELSEWHERE),
     "no_range": _run_sql("DELETE FROM instructing"),
-    "old_release": lambda case: forget_capabilities(case.store, HERE),
-    "finalizing": lambda case: announce_upgrade(case.store, HERE, FINAL),
-    "old_release_elsewhere": lambda case: forget_capabilities(case.store, ELSEWHERE),
-    "old_release_at_broker": lambda case: forget_capabilities(case.store, "sp1"),
     "no_ssis": _run_sql("DELETE FROM standing_detail"),
     "no_custodian": lambda case: case.serve(),
     "fund_moved": lambda case: case.serve(custodian(funds=("F9",)), custodian(name="second")),

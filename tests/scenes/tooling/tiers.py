@@ -117,7 +117,7 @@ REAL_DATE = {
         "project/test_seeds.py",
         "whole/test_contributing_examples.py",
         "whole/test_comparison.py",
-        "whole/test_conflict_hosts.py::test_beside_an_earlier_release_*",
+        "whole/test_conflict_hosts.py::test_a_broker_on_the_previous_release_*",
         "whole/test_container_image.py",
         "whole/test_debian_package.py",
         "whole/test_gate_finds_faults.py",

@@ -4,15 +4,15 @@ import asyncio
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from scenes.ledger.access_grants import grants, secrets
 from scenes.ledger.forged_blocks import publish_entries, stated
 from scenes.messages.messages import block, file, report
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded, identity_of, keys_of
+from scenes.nodes.network_setup import BROKER, INVESTOR, identity_of, keys_of
 from scenes.nodes.scene import PACE, Node, Scene, in_folder, running, until
-from scenes.settlement.releases import with_contracts
 from scenes.stores.shredded_days import restarted, traded
 
 from adapters.clock import epoch_microseconds
@@ -26,7 +26,6 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import ActEntry
 from node.operations.recovery.rejoin import prepare_rejoin
 from node.operations.recovery.restore import restore_store
-from node.pipeline.contracts import versions
 
 MORNING = datetime(2026, 11, 20, 1, tzinfo=UTC)
 TODAY, NEXT_YEAR = date(2026, 11, 20), date(2027, 11, 20)
@@ -107,16 +106,13 @@ async def test_a_chain_that_is_ahead_is_rewound(scene: Scene):
         assert len(scene.sp2.rows(AGREED)) == 1
 
 
-async def test_no_chain_is_rewound_beside_an_earlier_release(scene: Scene):
-    earlier = [one for one in versions.installed_contracts().values() if one.name < "matching/6"]
-    for node in scene.nodes.values():
-        node.make_handlers, node.network = with_contracts(*earlier), founded(SERVED, "matching/5")
-    async with running(scene):
-        await report_a_year_ahead(scene)
-        await until(lambda: "2027-11-20" in str(list_alarms(scene.sp2)))
-        await traded(scene, 0)
-        assert list_days(scene) == [NEXT_YEAR]
-        assert len(scene.sp2.rows(AGREED)) == 1
+async def test_no_chain_is_rewound_beside_an_outdated_member(scene: Scene):
+    with patch("node.daemon.periodic_tasks.list_outdated_nodes", return_value=["sp3"]):
+        async with running(scene):
+            await report_a_year_ahead(scene)
+            await traded(scene, 0)
+            assert list_days(scene) == [NEXT_YEAR]
+            assert len(scene.sp2.rows(AGREED)) == 1
 
 
 async def test_a_second_provider_that_was_left_out_follows_again_after_a_grant(scene: Scene):

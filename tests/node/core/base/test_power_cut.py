@@ -145,7 +145,6 @@ ELSEWHERE = {
     "node/reporting/inspection/host_status.py": "is made anew every few seconds",
     "node/core/keys/file_format.py": "must not replace a key on Windows, and syncs file and folder",
     "node/operations/recovery/restore.py": "syncs a sealed store and its folder",
-    "node/operations/recovery/downgrade.py": "syncs the folder",
     "node/operations/recovery/rebuild.py": "moves a folder, and syncs the one above it",
     "node/consortium/watchdog/server_files.py": "moves a folder, and syncs those around it",
 }

@@ -15,7 +15,6 @@ from node.core.store.compression import DamagedValueError, compress, expand, rev
 from node.core.store.compression_dictionary import DICTIONARY
 from node.core.store.file import StoreDamagedError
 from node.core.store.store import STORE_FILE, Store, open_store, read_store
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.salvage import salvage
 from node.reporting.audit.scrub import scrub
 
@@ -57,12 +56,6 @@ def store(tmp_path: Path) -> Path:
 def test_a_search_of_the_disk_sees_compressed_text(store: Path):
     assert b"ACCOUNT-4711" not in store.read_bytes()
     assert reveal_compressed(store.read_bytes()).count(MESSAGE) == 2
-
-
-def test_an_earlier_release_gets_plain_deliveries(store: Path):
-    downgrade(store.parent)
-    with closing(sqlite3.connect(store)) as connection:
-        assert connection.execute("SELECT bytes FROM delivery").fetchall() == [(MESSAGE,)] * 2
 
 
 async def test_a_damaged_value_is_store_damage_and_is_not_salvaged(store: Path):

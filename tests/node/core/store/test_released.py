@@ -6,19 +6,21 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from scenes.nodes.running_node import Daemon, as_data, until
+from scenes.nodes.running_node import Daemon, as_data, until, yakujo
 from scenes.releases.released_nodes import (
     MOVES_ON,
     RELEASED,
     at_recorded_time,
     missing,
     unpacked,
+    vote_for_new_messages,
     with_free_ports,
 )
 
 from node.core.store.store import STORE_FILE, close_store, open_store
 
 AFTER = RELEASED / "messages" / "after"
+BEFORE_MATCHING_8 = ("bad4ff1", "f0d5e5f", "218e6b4", "7470dd4", "ba73132", "c50d628", "99d0822", "637b1e4")
 pytestmark = pytest.mark.xdist_group("running node")
 
 
@@ -45,9 +47,16 @@ def test_a_released_node_goes_on_where_it_was(release: Path, tmp_path: Path):
             assert list(missing(told["stats"], as_data("trade", "stats", folder), MOVES_ON)) == []
         for message in sorted(AFTER.glob("*/*"), key=lambda path: path.name):
             daemon.drop(message.parent.name, message)
+        if release.name in BEFORE_MATCHING_8:
+            until(lambda: as_data("status", folder)["arrivals"].get("stored") == len(list(AFTER.glob("*/*"))))
+            until(lambda: "suspended/matching" in str(as_data("status", folder)["alarms"]))
+            assert list(missing(told["trades"], as_data("trade", "list", folder))) == []
+            assert yakujo("ledger", "audit", folder).returncode == 0
+            vote_for_new_messages(folder)
         agreed = {"A20261120-1", "A20261120-6-0", "A20261120-7"}  # 6: the last of its parts was missing
         until(lambda: references(folder, "MAGR") == agreed)
         until(lambda: all(client["waiting"] == 0 for client in as_data("status", folder)["deliveries"]))
+    assert yakujo("ledger", "audit", folder).returncode == 0
     kept = {trade["trade"]: trade for trade in as_data("trade", "list", folder)}
     assert {(one["quantity"], one["price"]) for one in kept.values() if one["status"] == "CANC"} == {
         ("30000", "2845.5")

@@ -13,7 +13,7 @@ import pytest
 from scenes.nodes.running_node import Daemon, as_data, until
 from scenes.releases import released_corrections as trades
 from scenes.releases.released_corrections import TwoNodeClients
-from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
+from scenes.releases.released_nodes import RELEASED, unpacked, vote_for_new_messages, with_free_ports
 from scenes.releases.released_provider import (
     CANCEL,
     REPLACE,
@@ -69,6 +69,7 @@ def upgraded(folder: Path) -> Iterator[Provider]:
     found, environment = Provider(folder), shift_clock(20)
     with_free_ports([found.clients.folder, found.clients.added])
     with Daemon(found.clients.folder, environment), Daemon(found.clients.added, environment):
+        vote_for_new_messages(found.clients.folder)
         found.expect()
         yield found
         found.expect()

@@ -13,7 +13,7 @@ from aiohttp import ClientSession, DummyCookieJar
 from lxml import html
 from scenes.nodes.running_node import Daemon, as_data, until
 from scenes.releases import released_provider as trades
-from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
+from scenes.releases.released_nodes import RELEASED, unpacked, vote_for_new_messages, with_free_ports
 from scenes.releases.released_provider import (
     CANCEL,
     REPLACE,
@@ -110,6 +110,7 @@ def provider(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     else:
         with_free_ports([found.node])
     with Daemon(found.node, found.environment):
+        vote_for_new_messages(found.node)
         found.expect()
         yield found
         found.expect()

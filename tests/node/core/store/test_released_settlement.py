@@ -12,7 +12,14 @@ import pytest
 from aiohttp import ClientSession, DummyCookieJar
 from scenes.nodes.running_node import Daemon, as_data, until, yakujo
 from scenes.page.page_browser import Browser
-from scenes.releases.released_nodes import RELEASED, at_recorded_time, missing, unpacked, with_free_ports
+from scenes.releases.released_nodes import (
+    RELEASED,
+    at_recorded_time,
+    missing,
+    unpacked,
+    vote_for_new_messages,
+    with_free_ports,
+)
 from scenes.releases.released_settlement import add_ssi, open_invitation, read_instructions, upload_trade
 from scenes.settlement.settlement_views import confirmation
 
@@ -58,6 +65,7 @@ async def test_settlement_and_uploads_continue(node: Path, tmp_path: Path):
     sent = read_instructions(node)
     async with ClientSession(cookie_jar=DummyCookieJar(), headers={"Connection": "close"}) as session:
         with continue_on_recorded_day(node) as daemon:
+            vote_for_new_messages(node)
             user = await open_invitation(session, yakujo("user", "invite", "trial", node).stdout)
             approver = await open_invitation(session, yakujo("user", "invite", "approver", node).stdout)
             assert "SAFE-F1" in (await user.get("/settlement")).text

@@ -2,6 +2,7 @@
 
 from datetime import date
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from scenes.ledger.forged_blocks import queue
@@ -13,7 +14,7 @@ from scenes.stores.store_reader import open_reader
 from scenes.trading.contradicted_trades import ALLOCATED_LATE, CANCELLED_FIRST, SOUND, TwoProviders
 
 from adapters.clock import current_time
-from node.core.store import awaited_days
+from node.core.store import awaited_days, journal_table
 from node.pipeline.inbound import intake
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
@@ -181,3 +182,18 @@ async def test_a_destroyed_day_leaves_nothing_in_the_journal_or_the_queue(
         assert [one for one in gone if f'"{one}"' in left] == []
         assert '"4200"' in left
         assert list_references() == {"ALLOCATE-4"}
+
+
+async def test_an_objection_is_archived_with_its_trade_and_still_counts(tmp_path: Path):
+    firms = TwoProviders(tmp_path, instructs=False)
+    node = firms.scene.sp2
+    archiver = Archiver(node)
+    async with running(firms.scene):
+        await firms.play(1, f"{SOUND} reject")
+        await firms.play(2, "confirm")  # the last rows always stay
+        [(deal,)] = node.rows("SELECT DISTINCT deal FROM journal")
+        with patch("node.operations.backup.closed_trades.list_kept_positions", return_value=set()):
+            await archiver.archive()
+        assert count_live(node, "said") == 1
+        with open_reader(node) as view:
+            assert sum(len(one.stances) for one in journal_table.list_entries(view.connection, deal)) == 1

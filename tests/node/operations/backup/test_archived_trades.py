@@ -27,7 +27,6 @@ from node.core.store.bundle_counts import count_archived
 from node.core.store.connections import unwrap_udf_errors
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, read_store
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.recovery.salvage import ArchivedDayFiles
 from node.pipeline.trade_view.listing import iter_trades
@@ -209,16 +208,11 @@ async def test_a_destroyed_day_leaves_no_key_to_its_trades(scene: Scene, investo
     assert scene.sp2.alarms() == {}
 
 
-@pytest.mark.parametrize("is_downgraded", [False, True])
-async def test_a_restore_keeps_messages_and_answers(
-    scene: Scene, investors: Archiver, *, is_downgraded: bool
-):
+async def test_a_restore_keeps_messages_and_answers(scene: Scene, investors: Archiver):
     kept = ("SELECT id, origin, bytes FROM raw ORDER BY id", EVERYTHING[-1], *MATCHED)
     before = whole(scene.sp2, *kept)
     await investors.archive()
     await scene.sp2.stop()
-    if is_downgraded:
-        downgrade(scene.sp2.folder)
     salvaged = restore_store(scene.sp2.folder).salvaged
     assert salvaged is not None
     assert salvaged.is_whole

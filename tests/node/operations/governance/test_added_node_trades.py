@@ -4,7 +4,6 @@ import asyncio
 from contextlib import closing
 from pathlib import Path
 
-import pytest
 from scenes.ledger.governance_acts import delegate, revoke
 from scenes.messages.messages import report
 from scenes.nodes.added_nodes import add_node, agree_across_nodes, publish_acts, read_state
@@ -21,8 +20,7 @@ from adapters.clock import epoch_microseconds
 from node.consortium.network.act import RemoveMember
 from node.consortium.network_state.ledger_time import read_ledger_time
 from node.consortium.setup.settings import GuestSettings
-from node.core.store.store import STORE_FILE, StoreError
-from node.operations.recovery.downgrade import downgrade
+from node.core.store.store import STORE_FILE
 
 HOUR = 3_600_000_000
 
@@ -36,8 +34,6 @@ async def test_three_fast_clocks_of_one_provider_do_not_move_ledger_time(tmp_pat
         with closing(scene.sp3.reading()) as connection:
             assert 0 < read_ledger_time(connection) <= epoch_microseconds()
     assert (await asyncio.to_thread(audited, scene.sp1.folder / STORE_FILE, own("sp1"))).findings == ()
-    with pytest.raises(StoreError, match="has added a node"):
-        downgrade(scene.sp3.folder)
 
 
 async def test_the_members_admit_the_guest_of_a_firm_on_an_added_node(tmp_path: Path):

@@ -21,8 +21,7 @@ from node.consortium.network_state.master_data import apply_master_data
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.settings import GuestSettings
 from node.core.keys.keyring import KeyRing
-from node.core.store.store import STORE_FILE, StoreError
-from node.operations.recovery.downgrade import downgrade
+from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
 from node.pipeline.guests import admission
 from node.pipeline.guests.checks import check_updates
@@ -62,8 +61,6 @@ async def test_an_admission_needs_two_people_and_consent_and_survives_a_lost_sto
         assert index.for_firm(BROKER).institution(Party(bic=BIC)).name == NAME
         assert index.for_firm(RIVAL).institution(Party(bic=BIC)) is None
         assert state.guests.reveal(update.guest.id, RIVAL) == update.guest.id
-    with pytest.raises(StoreError, match="has guests"):
-        downgrade(node.folder)
 
 
 async def test_a_standby_finishes_an_admission(tmp_path):

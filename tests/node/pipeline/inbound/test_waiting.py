@@ -22,8 +22,6 @@ from waiting_views import add_fund, in_new_fund, queue_of, rejected, submitted, 
 from adapters.clock import current_time, epoch_microseconds
 from canonical.contracts import NEWEST
 from node.cli.why import explain_unknown_reference
-from node.core.store.store import StoreError
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.inbound.unknown_codes import gate
@@ -133,8 +131,6 @@ async def test_a_message_is_rejected_at_its_deadline_for_good(scene: Scene, *, i
         await node.arrives("broker", in_new_fund(report("B-1")))
         await until_waiting(scene, node, 1)
         await node.stop()
-        with pytest.raises(StoreError, match="wait for unknown codes"):
-            downgrade(node.folder)
         if is_added_meanwhile:
             await add_fund(scene, scene.sp2)
         node.clock = lambda: epoch_microseconds() + 3601 * 10**6

@@ -1,17 +1,11 @@
 """A working order's totals hold the trade that a bust or correction leaves uncovered."""
 
-import json
-from contextlib import closing
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
 from scenes.nodes.desk_scene import BLOCK, Desks, open_desks
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.trading.working_orders import BOOKED, FUND, bust, count_instructions, list_causes, report
-
-from node.pipeline.publishing.capabilities import Announcement, Capability
-from node.pipeline.trade_notes.objections import has_order_totals
 
 FILL, VOID = report("E1", 700, 700), bust("E1", 700, 0)
 DAYS = {  # the order's reports, the order number of the booking of 700, and whether that is held
@@ -76,14 +70,6 @@ async def test_a_booking_is_held_unless_the_changed_order_covers_it(tmp_path: Pa
         )
 
 
-@pytest.mark.parametrize(("reports", "is_closed"), [([FILL], False), ([FILL, VOID], True)])
-async def test_only_published_totals_close_the_way_back(tmp_path: Path, reports, is_closed):
-    async with open_desks(tmp_path) as desks:
-        await desks.send(BROKER, "8", *reports)
-        with closing(desks.node.reading()) as connection:
-            assert has_order_totals(connection) is is_closed
-
-
 async def test_a_later_fill_releases_the_trade_and_no_fill_reaches_the_matching(tmp_path: Path):
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", FILL)
@@ -116,21 +102,16 @@ async def test_the_final_report_releases_such_a_trade_only_at_its_price(
         assert count_instructions(desks) == (0 if is_held else 2)
 
 
-@pytest.mark.parametrize("has_capability", [True, False], ids=["with totals", "beside 0.9.0"])
 @pytest.mark.parametrize(
     ("done", "price", "is_covered"),
     [(900, 1010, True), (700, 1000, True), (700, 1010, False), (500, 1000, False)],
 )
 async def test_only_a_bust_that_leaves_a_booking_uncovered_is_rejected(
-    tmp_path: Path, done: int, price: int, *, is_covered: bool, has_capability: bool
+    tmp_path: Path, done: int, price: int, *, is_covered: bool
 ):
-    names = sorted(set(Capability) - (set() if has_capability else {Capability.ORDER_TOTALS}))
     async with open_desks(tmp_path) as desks:
         await book(desks)
-        with patch("node.pipeline.publishing.upgrade_state.queue_public"):
-            announced = json.dumps(Announcement(names, 10_000, 0))
-            desks.node.change("UPDATE setting SET value = ? WHERE name = 'capabilities/sp1'", announced)
-            answers = await desks.send(BROKER, "8", bust("E2", 200, done, price=price))
+        answers = await desks.send(BROKER, "8", bust("E2", 200, done, price=price))
         assert ("replace the affected confirmations (C)" not in "".join(answers.values())) is is_covered
-        assert list_causes(desks) == ["report_changed"] * 2 * (has_capability and not is_covered)
-        assert desks.node.rows("SELECT COUNT(*) FROM clearance") == [(int(has_capability),)]
+        assert list_causes(desks) == ["report_changed"] * 2 * (not is_covered)
+        assert desks.node.rows("SELECT COUNT(*) FROM clearance") == [(1,)]

@@ -10,13 +10,13 @@ import pytest
 from scenes.messages.native_messages import amended, response
 from scenes.nodes.inline_workers import ALONE, build_worker_factory
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.scene import Node, Scene, in_folder, running, two_nodes
-from scenes.nodes.upgrades import finalize
+from scenes.nodes.scene import Node, Scene, in_folder, running, two_nodes, until
 from scenes.settlement.instructed_custodians import agreed, custodian, status
 
+from node.consortium.network_state.replay import load_network_state
 from node.core.ledger.entry import _DECODERS as DECODERS
 from node.core.ledger.entry import EntryKind
-from node.pipeline.publishing.capabilities import Capability, list_lacking
+from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.replica import lookahead
 from node.pipeline.replica.announcements import AnnouncementHandler
 from node.pipeline.replica.assembly import build_handlers
@@ -24,9 +24,9 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
 
 
-def lacking(node: Node) -> list[str]:
+def list_outdated(node: Node) -> list[str]:
     with closing(node.reading()) as connection:
-        return list_lacking(connection, Capability.GENERATION_SALT, ("sp1", "sp2", "sp3"))
+        return list_outdated_nodes(connection, load_network_state(connection, node.network))
 
 
 async def test_a_member_that_upgrades_last_learns_what_its_earlier_release_skipped(tmp_path: Path):
@@ -40,15 +40,13 @@ async def test_a_member_that_upgrades_last_learns_what_its_earlier_release_skipp
             await scene.sp2.start()
             await scene.settled()
             await scene.sp2.stop()
-        assert lacking(scene.sp2) == ["sp1", "sp2", "sp3"]
+        assert list_outdated(scene.sp2) == ["sp1", "sp2"]
     finally:
         await scene.sp1.stop()
     async with running(scene):
         await scene.settled()
-        assert lacking(scene.sp1) == lacking(scene.sp2) == ["sp2", "sp3"], "its upgrade is not final"
-        assert (await finalize(scene.sp2)).done
+        await until(lambda: list_outdated(scene.sp1) == list_outdated(scene.sp2) == [])
         await scene.settled()
-        assert lacking(scene.sp1) == lacking(scene.sp2) == ["sp3"]
         head = scene.sp1.head()
     async with running(scene):
         await scene.settled()

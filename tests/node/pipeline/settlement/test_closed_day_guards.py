@@ -56,10 +56,6 @@ def test_a_day_is_closed_only_if_that_is_certain(isin, currencies, place, day, e
     assert is_held(given(), isin, currencies, place, day) is expected
 
 
-def test_an_earlier_release_is_not_asked():
-    assert not is_held(given("old_release"))
-
-
 def test_an_answer_lasts_until_the_date_changes():
     case = given()
     assert is_held(case)

@@ -1,5 +1,6 @@
 """An answer covers only the conflicts that its user saw, also as release 0.9.0 reads it. Model-written."""
 
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 
@@ -11,11 +12,9 @@ from canonical.journal.entry import Line, Subject
 from canonical.message import Role
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.settlement.answered_conflicts import (
     Parties,
     find_summary_position,
-    get_capability,
     list_unanswered,
     mark_conflict,
     name_answer,
@@ -72,12 +71,20 @@ def test_an_answer_ends_only_what_was_shown(changes, expected):
     assert is_open(case, conflict(trade=case.trade, **changes)) is expected
 
 
-def test_an_answer_about_many_funds_ends_each_and_has_one_note_for_release_0_9_0():
+def test_an_answer_about_many_funds_ends_each():
     case = given()
     seen = [conflict(trade=case.trade, fund=f"F{number}") for number in range(25)]
     notes = answer(case, name_answer("confirm_figures", 5, seen, 7), seen)
     assert not any(is_open(case, one) for one in seen)
-    assert [one.upto for one in notes if one.subject == "investor"] == [7]
+    assert [one for one in notes if one.subject == "investor"] == []
+
+
+def test_a_summary_that_release_0_10_0_has_added_ends_nothing():
+    case = given()
+    [note] = answer(case, "investor_7")
+    case.store.execute("DELETE FROM clearance")
+    case.store_note(replace(note, earlier=note.trade))
+    assert is_open(case, conflict(trade=case.trade))
 
 
 @rows(
@@ -105,7 +112,7 @@ def test_an_answer_of_release_0_9_0_stays_valid(changes, expected):
         "a later one was answered before": ([9], [5], [], 9),
     },
 )
-def test_release_0_9_0_is_told_of_no_answer_beyond_an_open_conflict(answered, covered, left, expected):
+def test_an_answers_name_has_the_position_that_release_0_10_0_gives_it(answered, covered, left, expected):
     answered, covered, left = (
         [conflict(position, reference=str(kind)) for position in positions]
         for kind, positions in enumerate((answered, covered, left))
@@ -113,13 +120,9 @@ def test_release_0_9_0_is_told_of_no_answer_beyond_an_open_conflict(answered, co
     assert find_summary_position([*answered, *covered, *left], [*covered, *left], covered) == expected
 
 
-def test_a_cause_that_release_0_9_0_does_not_find_neither_stops_nor_widens_its_note():
+def test_a_cause_that_release_0_9_0_does_not_find_neither_stops_nor_widens_that_position():
     early, known, late = conflict(3, cause=Cause.RAISED), conflict(5), conflict(9, cause=Cause.RAISED)
     assert find_summary_position([early, known, late], [early, known, late], [known, late]) == 5
-    assert [get_capability(one.cause) for one in (known, late)] == [
-        Capability.CONFLICTS,
-        Capability.OBJECTIONS,
-    ]
 
 
 def test_an_answers_name_changes_with_what_is_shown_and_means_no_firm_to_release_0_9_0():

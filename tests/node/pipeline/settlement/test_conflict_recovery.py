@@ -10,8 +10,6 @@ from scenes.nodes.standby_hosts import enabled, take_over, two_hosts
 from scenes.trading.contradicted_trades import ALLOCATED_LATE, CANCELLED_FIRST, TwoProviders
 
 from node.consortium.setup.page_settings import PageSettings
-from node.core.store.store import StoreError
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
@@ -62,17 +60,3 @@ async def test_a_takeover_keeps_holds_items_and_answers(tmp_path: Path, firm: st
         await take_over(hosts, hosts.a, hosts.b)
         firms.serve_at(firm, hosts.b)
         await play_after(firms)
-
-
-async def test_a_downgrade_waits_until_no_conflict_is_held(tmp_path: Path):
-    firms = TwoProviders(tmp_path)
-    node = firms.nodes[BROKER]
-    async with running(firms.scene):
-        await firms.play(HELD, CANCELLED_FIRST)
-        await node.stop()
-        with pytest.raises(StoreError, match="would send its instructions"):
-            downgrade(node.folder)
-        await node.start()
-        await firms.answer(HELD)
-        await firms.expect({}, HELD)
-    assert downgrade(node.folder).exists()

@@ -195,7 +195,7 @@ def test_only_the_instructed_custodian_can_answer(facts, changes, is_own):
 
 def receive(case, answer, **more) -> list:
     response = ParsedCustodianResponse("", "", {}, answer, **more)
-    queue_custodian_response(case.store, custodian(), case.record, response, case.state.now)
+    queue_custodian_response(case.store, custodian(), case.record, response)
     return case.list_published("custodian")
 
 
@@ -239,7 +239,7 @@ def test_only_a_rejected_instruction_is_marked_as_repairable(about, marker):
     assert has_marker(answer, Marker.REJECTED) is bool(marker)
 
 
-@table({"sent": "fields", "sent old_release": "marker", "": None})
+@table({"sent": "fields", "": None})
 def test_a_confirmed_face_amount_differs_from_units_that_are_known_to_be_sent(facts, expected):
     case = given(facts)
     confirms = ConfirmedDetails(quantity_type=QuantityType.FACE_AMOUNT)

@@ -3,13 +3,12 @@
 import re
 
 from scenes.nodes.network_setup import INVESTOR
-from scenes.settlement.guard_cases import BANK, custodian, given, rows, side, ssi, table, unproven
+from scenes.settlement.guard_cases import BANK, custodian, given, rows, side, ssi, table
 
-from node.operations.upgrade.rollback_risks import Risk, iter_stricter_holds
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.dispatch import InstructionDispatcher
-from node.pipeline.settlement.holds import find_hold, format_hold, record_hold
+from node.pipeline.settlement.holds import find_hold, format_hold
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, next_decision_number
 
 OTHER, THIRD = "SAFEJPJT", "TRSTJPJT"
@@ -75,28 +74,6 @@ def choose(case, name: str) -> None:
 def test_one_custodian_gets_an_instruction_or_none(files, expected):
     serve(case := given(), *files)
     assert issue(case, case.new) == expected
-
-
-@rows(
-    "files, code, expected",
-    {
-        "no file has a BIC": ([{}, {}], None, Risk.UNROUTED),
-        "the SSI names neither": ([SECOND, {"bic": THIRD}], None, Risk.UNROUTED),
-        "a sole custodian of another bank": ([SECOND], None, None),
-        "a late release": ([{}], "late_release", Risk.REPEATED),
-        "a possible duplicate": ([{}], "possible_duplicate", Risk.REPEATED),
-        "a changing neighbour": ([{}], "rebooked", Risk.REPEATED),
-        "a closed day": ([{}, {}], "closed_day", None),
-    },
-)
-def test_going_back_names_the_holds_that_release_0_9_0_may_lack(files, code, expected):
-    serve(case := given(), *files)
-    if code:
-        record_hold(case.store, INVESTOR, case.new.reference, unproven(code))
-    else:
-        issue(case, case.new)
-    found = [one.risk for _, one in iter_stricter_holds(case.store, case.deliveries)]
-    assert found == [expected] * bool(expected)
 
 
 def test_the_funds_chosen_custodian_decides_first():

@@ -35,7 +35,6 @@ from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
-from node.pipeline.publishing.capabilities import list_lacking
 from node.pipeline.settlement.ssi_enrichment import find_market_day
 from node.pipeline.trade_notes.clearance import CLEARANCE, give_clearance, list_open_requests
 from node.reporting.audit.audit import audit
@@ -277,21 +276,6 @@ async def test_an_own_ssi_of_a_later_day_asks_although_ledger_time_stands_still(
         await approve_ssis(scene, scene.sp2, INVESTOR, ssi("CUSTJPJT", keys={"market": "JP"}))
         assert sent(scene) == expected
         assert expected or "may have instructed this trade yourself" in str(settled(scene.sp2)[-1].why)
-
-
-async def test_nothing_is_asked_until_all_providers_have_upgraded(tmp_path: Path, monkeypatch):
-    async with running(scene := build_scene(tmp_path)):
-        with monkeypatch.context() as earlier:
-            earlier.setattr(
-                "node.pipeline.settlement.ssi_disclosure.list_lacking",
-                lambda connection, name, members: list_lacking(connection, name, [*members, "earlier"]),
-            )
-            await agree(scene)
-            await approve_ssis(scene, scene.sp1, BROKER, ssi("BAGTJPJT"))
-            assert (sent(scene), scene.sp2.rows(NOTES)) == ([], [])
-            assert "only once the providers of both firms have upgraded" in str(list_steps(scene.sp2))
-        await scene.settled()
-        assert sent(scene) == SENT
 
 
 async def test_a_request_is_answered_after_the_counterpartys_store_is_restored(tmp_path: Path):

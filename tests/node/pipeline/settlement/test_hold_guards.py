@@ -15,7 +15,6 @@ from canonical.settlement.instruction import Movement
 from canonical.settlement.participants import build_side
 from canonical.settlement.quantity_type import KindDoubt
 from node.core.store.store import open_store
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.settlement.holds import HoldReason, InstructionHold, awaits_release, record_hold
 from node.pipeline.settlement.quarantine import Quarantine, check_quarantine, store_quarantine
 
@@ -156,17 +155,3 @@ def test_a_quarantine_holds_until_both_firms_and_all_custodians_are_confirmed(co
     confirmed = {"since": None, "ssis": (), "users": (), "sp": "sp1", "compared": ("first", "second")}
     store_quarantine(connection, Quarantine(**confirmed | state))
     assert (check_quarantine(connection, PURCHASE, ["first", "second"]) is not None) is is_held
-
-
-@pytest.mark.parametrize(
-    ("lacking", "variant", "text"),
-    [
-        ([Capability.CONFLICTS], "own_terms", "release_record"),
-        ([Capability.CONFLICTS], "no_ssi", "release_no_ssi"),
-        ([], "own_terms", "release_own_terms"),
-    ],
-)
-def test_a_second_provider_gets_only_findings_that_its_release_can_show(lacking, variant, text):
-    finding = build_finding("differs", Supplier.INVESTOR, variant=variant)
-    hold = InstructionHold(HoldReason.UNPROVEN, findings=(finding,))
-    assert [shared.text_code for shared in hold.for_earlier_release(lacking).findings] == [text]

@@ -27,8 +27,6 @@ from adapters.link import DeliveryInDoubtError
 from node.cli.today import today
 from node.cli.trace_summary import describe_held_back
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
-from node.core.store.store import StoreError
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.unapplied_messages import FileProgress
 from node.pipeline.settlement.withdrawals import list_untaken
@@ -166,7 +164,7 @@ async def test_an_instruction_that_may_have_arrived_is_cancelled_and_cannot_be_t
     request = await firms.find_act(1, "take_over")
     [(trade,)] = firms.nodes[INVESTOR].rows("SELECT DISTINCT trade FROM instruction")
     with open_reader(firms.nodes[INVESTOR]) as view:
-        seen = list_untaken(view.connection, view.network_state.now, view.settings.sp, INVESTOR, trade)
+        seen = list_untaken(view.connection, view.settings.sp, INVESTOR, trade)
     # The link is quicker than the request, which has still found the action on offer.
     monkeypatch.setattr("node.workflow.trade_actions.decisions.list_untaken", lambda *_: seen)
     monkeypatch.setattr("node.workflow.action_handlers.dispatcher.BACKLOG_SECONDS", 0.3)
@@ -391,8 +389,6 @@ async def test_a_restored_node_sends_nothing_that_was_withdrawn(firms):
     await firms.act(2, "take_over")
     node = firms.nodes[INVESTOR]
     await node.stop()
-    with pytest.raises(StoreError, match="was withdrawn"):
-        downgrade(node.folder)
     shutil.rmtree(node.folder)
     restore_store(node.folder)
     node.desk = ActionDispatcher(node.settings, node.network)

@@ -1,17 +1,15 @@
 """Objections reach the counterparty's provider, outlast a restore, and hold one side beside release 0.9.0."""
 
-import json
 import shutil
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.nodes.scene import running
+from scenes.nodes.upgrades import OF_0_9_0, upgrade
 from scenes.trading.contradicted_trades import MISCORRECTED, SOUND, TwoProviders
 
 from node.operations.recovery.restore import restore_store
-from node.pipeline.publishing.capabilities import Announcement, Capability
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 HELD, REJECTED, ANSWERED, AFFIRMED_LATER = 1, 2, 3, 4
@@ -46,23 +44,15 @@ async def test_a_store_from_the_ledger_has_the_objections_and_their_answers(tmp_
         await firms.expect({AFFIRMED_LATER: "held"}, HELD, REJECTED, ANSWERED)
 
 
-@pytest.mark.parametrize("has_upgraded", [False, True], ids=["on 0.9.0", "upgraded since"])
-async def test_a_firm_answers_for_itself_if_the_objectors_provider_may_not_know(
-    tmp_path: Path, *, has_upgraded: bool
-):
+async def test_a_firm_answers_for_itself_if_the_objectors_provider_may_not_know(tmp_path: Path):
     firms = TwoProviders(tmp_path, BROKER)
-    names = sorted(set(Capability) - (set() if has_upgraded else {Capability.OBJECTIONS}))
-    announced = json.dumps(Announcement(names, 10_000, 10_000 * has_upgraded))
     async with running(firms.scene):
         await firms.play(HELD, MISCORRECTED)
         await firms.expect({HELD: "held"})
         offered = (await firms.call(BROKER, "get_acts", f"CONFIRM-{HELD}"))["further_acts"]
         assert all(one["act"] != "confirm_figures" for one in offered)
 
-        with patch("node.pipeline.publishing.upgrade_state.queue_public"):
-            firms.nodes[BROKER].change(
-                "UPDATE setting SET value = ? WHERE name = 'capabilities/sp2'", announced
-            )
-            await firms.answer(HELD, BROKER)
+        await upgrade(firms.scene, firms.nodes[INVESTOR], names=OF_0_9_0)
+        await firms.answer(HELD, BROKER)
         await firms.expect({}, HELD, only=BROKER)
         await firms.expect({HELD: "held"}, only=INVESTOR)

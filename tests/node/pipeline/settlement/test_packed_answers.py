@@ -12,7 +12,6 @@ from instructed_trade import consented
 from instructed_trade import scene as scene  # noqa: PLC0414 - a fixture
 from scenes.ledger.forged_blocks import NOTHING, delegate, entries, publish_entries
 from scenes.messages.native_messages import amended
-from scenes.nodes.added_nodes import add_node
 from scenes.nodes.inline_workers import build_worker_factory
 from scenes.nodes.network_setup import BROKER, INVESTOR, keys_of
 from scenes.nodes.scene import Node, Scene, running, until
@@ -40,9 +39,7 @@ from node.operations.proofs.attestation_lookup import stored_secret
 from node.operations.proofs.check import verify
 from node.operations.proofs.export import prove
 from node.operations.proofs.subjects import find_subjects
-from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
-from node.pipeline.publishing.answer_pack import has_packs
 from node.pipeline.publishing.outbox import queue_casework, queue_custodian, queue_public
 from node.pipeline.replica import lookahead
 from node.pipeline.replica.announcements import AnnouncementHandler
@@ -71,11 +68,6 @@ def check_answers(node: Node) -> None:
 def list_kinds(node: Node) -> list[EntryKind]:
     sealed = (one.entry for one in entries(node) if isinstance(one.entry, SealedEntry))
     return [entry.kind for entry in sealed if entry.kind in (PACK, SINGLE)]
-
-
-def knows_of_packs(node: Node) -> bool:
-    with closing(node.reading()) as connection:
-        return has_packs(connection)
 
 
 def build_note(reference: str) -> bytes:
@@ -110,29 +102,11 @@ async def test_a_pack_is_archived_audited_and_restored_and_others_read_nothing(t
         assert node.rows(ANSWERS) == before
 
 
-@pytest.mark.parametrize("sp", ["sp3", "sp3-b"])
-async def test_nothing_is_packed_while_any_node_lacks_the_capability(scene: Scene, sp: str):
-    earlier = scene.nodes.get(sp) or await add_node(scene, sp)
-    with patch.object(AnnouncementHandler, "announce"):
-        await publish_entries(scene, earlier, CapabilitiesEntry(("clearances",)))
-        await send_answers(scene.sp2)
-        await scene.settled()
-    assert list_kinds(earlier) == [SINGLE] * 4
-    check_answers(scene.sp2)
-
-
-async def test_a_single_answer_leaves_the_way_back_open(scene: Scene):
+async def test_a_single_answer_is_not_packed(scene: Scene):
     node = scene.sp2
     await node.arrives("custodian", status(list_sent_to(node, "custodian", r"SEME//(\w+)")[0], "MTCH//MACH"))
     await scene.settled()
-    assert (list_kinds(node), knows_of_packs(node)) == ([SINGLE], False)
-    before = node.rows(ANSWERS)
-    await node.stop()
-    downgrade(node.folder)
-    restore_store(node.folder)
-    await node.start()
-    await scene.settled()
-    assert node.rows(ANSWERS) == before
+    assert list_kinds(node) == [SINGLE]
 
 
 async def test_packed_answers_limit_a_transaction_only_where_they_are_read(scene: Scene):
@@ -191,7 +165,6 @@ async def test_a_node_that_stops_with_an_unconfirmed_pack_publishes_it_once(tmp_
         await until(lambda: list_kinds(scene.sp3) if is_published else ledger.held)
         await node.stop()
         assert node.rows(ANSWERS) == []
-        assert (knows_of_packs(node), knows_of_packs(scene.sp3)) == (True, is_published)
         ledger.restore()
         await node.start()
         await scene.settled()
@@ -209,7 +182,10 @@ async def test_a_later_provider_gets_every_answer_once_it_can_read_them(tmp_path
         await publish_entries(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
         with patch.object(AnnouncementHandler, "announce"):
             await publish_entries(scene, scene.sp3, CapabilitiesEntry(("clearances",)))
-            with open_reader(scene.sp2) as view, pytest.raises(SetupError, match="sp3 cannot read"):
+            with (
+                open_reader(scene.sp2) as view,
+                pytest.raises(SetupError, match="sp3 runs an outdated release"),
+            ):
                 build_handover(view, ring, INVESTOR, "sp3")
         await restarted(scene.sp3)
         await finalize_all(scene)

@@ -34,7 +34,7 @@ from node.pipeline.history.delayed_corrections import DelayedCorrection
 from node.pipeline.settlement.advance_answers import read_stated_trade, write_marks
 from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
 from node.pipeline.settlement.checks import BasisReader
-from node.pipeline.settlement.conflicts import ConflictReader, has_earlier_release
+from node.pipeline.settlement.conflicts import ConflictReader
 from node.pipeline.settlement.decisions import publish_decision
 from node.pipeline.settlement.holds import (
     BEHIND_INSTRUCTION,
@@ -338,12 +338,6 @@ def test_a_user_confirms_the_figures_for_its_own_firm(firm, role):
     assert Parties(BROKER, INVESTOR).get_role(firm) is role
 
 
-@table({"": False, "old_release": True, "old_release_at_broker": False})
-def test_only_a_firms_own_provider_keeps_it_from_answering_a_conflict(facts, expected):
-    case = given(facts)
-    assert has_earlier_release(case.store, case.state, INVESTOR) is expected
-
-
 def find_late_cause(case) -> str:
     findings = LateReleaseGuard(case.state).check(case.store, case.result, case.new)
     return " ".join(each.text_code.removeprefix("release_late_") for each in findings)
@@ -358,14 +352,12 @@ def find_late_cause(case) -> str:
         "next_day same_ssi": "",
         "next_day other_funds_ssi": "",
         "next_day new_account sent": "",
-        "next_day new_account old_release": "",
         "with_guest next_day guest_ssi": "own_ssi",
         "disclosed next_day": "",
         "next_day disclosed": "details",
         "disclosed overdue": "details",
         "next_day disclosed sent": "",
         "delayed": "delayed",
-        "delayed old_release": "",
         "delayed replaced": "delayed",
         "delayed replaced sent": "",
         "delayed agreed_late": "rules",

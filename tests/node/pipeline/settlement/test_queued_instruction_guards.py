@@ -16,7 +16,6 @@ from adapters.clock import SYSTEM_CLOCK, use_clock
 from canonical.settlement.next_step import Standing
 from node.core.store import attempt_table, instruction_table, moved_rows
 from node.core.store.alarms import active_alarms
-from node.pipeline.publishing.capabilities import forget_capabilities
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.dispatch_reader import DispatchReader, leave_to_successor
 from node.pipeline.settlement.dispatch_record import Addressee, DispatchRecord, start_record
@@ -85,20 +84,6 @@ OUTDATED = "stays, withdrawn outdated"
         "bust_requested inherited": "leaves",
         "bust_requested sent_elsewhere": "leaves",
         "bust_requested matched": "leaves",
-        # Another provider cannot read a withdrawal.
-        "two_providers old_release_elsewhere": "leaves",
-        "two_providers old_release_elsewhere busted cancelling": "leaves",
-        "two_providers old_release_elsewhere bust_requested": "stays",
-        "old_release_at_broker bust_requested": OUTDATED,
-        # This node's upgrade is not final.
-        "old_release": "leaves",
-        "old_release busted cancelling": "leaves",
-        "old_release bust_requested": "stays",
-        # It is final, and the announcement is on its way.
-        "old_release finalizing": "leaves",
-        "old_release finalizing busted cancelling": "stays",
-        "old_release finalizing bust_requested": "stays",
-        "two_providers old_release finalizing old_release_elsewhere busted cancelling": "leaves",
     }
 )
 def test_a_queued_instruction_leaves_only_if_it_would_be_released_now(facts, expected):
@@ -175,20 +160,6 @@ def test_a_replacement_stays_if_its_predecessor_has_settled_after_all():
     assert [(one.number, one.standing) for one in records] == [(1, Standing.KEPT)]
 
 
-def test_an_instruction_that_cannot_be_withdrawn_has_an_alarm_until_it_is():
-    case = given("sent queued two_providers bust_requested")
-    forget_capabilities(case.store, ELSEWHERE)
-    assert review(case) == "stays"
-    case.instructor.queued.raise_alarms(case.store)
-    [alarm] = active_alarms(case.store)
-    assert case.reference in alarm.text
-    assert f"until {ELSEWHERE} is upgraded" in alarm.text
-
-    case.store.execute("UPDATE delivery SET delivered = 5")
-    case.instructor.queued.raise_alarms(case.store)
-    assert active_alarms(case.store) == []
-
-
 def test_a_bug_in_the_check_keeps_the_instruction_queued_with_an_alarm():
     case = given("sent queued")
     with patch.object(InstructionChecks, "run", side_effect=ZeroDivisionError):
@@ -204,7 +175,6 @@ def test_a_bug_in_the_check_keeps_the_instruction_queued_with_an_alarm():
         "queued withdrawing": "new queued",
         "delivered": "send cancel",
         "queued attempted": "send cancel, new queued",
-        "queued old_release": "send cancel, new queued",
         "queued standby": "cancel due, new queued",
     }
 )
@@ -316,7 +286,6 @@ def test_an_instruction_that_a_move_brings_counts_as_sent_and_is_no_duplicate():
         "a link is trying it": ("queued on_trial", (), False),
         "it is being withdrawn": ("queued withdrawing", (), False),
         "it is cancelled": ("queued busted cancelling", (), False),
-        "a provider cannot read that": ("queued old_release", (), False),
         "another that the user saw has left": ("queued", ("YSECOND000000002",), False),
     },
 )
@@ -330,7 +299,7 @@ def test_a_user_takes_over_only_what_cannot_have_arrived(facts, others, is_taken
 @table({"": True, "on_trial": True, "attempted": False, "attempted on_trial": False})
 def test_taking_over_is_offered_during_a_first_attempt(facts, expected):
     case = given(f"sent queued {facts}")
-    assert bool(list_untaken(case.store, case.state.now, HERE, INVESTOR, case.trade)) is expected
+    assert bool(list_untaken(case.store, HERE, INVESTOR, case.trade)) is expected
 
 
 @table(

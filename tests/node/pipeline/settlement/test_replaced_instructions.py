@@ -10,7 +10,6 @@ from scenes.nodes.instructing_node import build_scene, send
 from scenes.nodes.network_setup import INVESTOR
 from scenes.nodes.scene import running, until
 from scenes.page.page_users import person
-from scenes.releases.way_back import find_unguarded
 from scenes.settlement.instructed_custodians import list_sent_to, settled, status
 from scenes.settlement.replanning import assert_plans_at_rest
 from scenes.stores.plain_store import open_sqlite
@@ -206,17 +205,3 @@ async def test_an_incomplete_instruction_ends_and_returns_with_its_fund(tmp_path
         for steps, fund in ((AGREED, "A"), (MOVED[:1], "A"), (MOVED[1:], "B"), (returned, "A")):
             await manager.play(*steps)
             assert [one.account for one in settled(manager.node) if one.is_stuck or one.lacks] == [fund]
-
-
-@pytest.mark.parametrize(("reason", "is_named"), [("DSET", True), ("DPRG", False)])
-async def test_going_back_names_an_instruction_that_has_settled_after_its_cancellation(
-    manager, reason, is_named
-):
-    """Release 0.9.0 goes on taking it for cancelled."""
-    await manager.play(*BUSTED)
-    await manager.receive(1, "CPRC//CAND", "//CANI")
-    denial = status(manager.references[1], "CPRC//DEND").replace(b"SEME//C", b"SEME//D")
-    reasons = f":16R:REAS|:24B::DEND//{reason}|:16S:REAS|:16S:STAT".replace("|", "\r\n")
-    await manager.node.arrives("manager", denial.replace(b":16S:STAT", reasons.encode()))
-    await manager.scene.settled()
-    assert list(await find_unguarded(manager.node)) == manager.references[:1] * is_named

@@ -322,7 +322,6 @@ def test_a_held_instruction_takes_a_new_ssi_and_a_sent_one_is_only_marked(facts,
         "lacks_account not_final": False,
         "lacks_account busted": False,
         "lacks_account other_sender": False,
-        "lacks_account old_release_at_broker": False,
     }
 )
 def test_a_held_instruction_asks_the_counterparty_once(facts, expected):
@@ -353,7 +352,6 @@ def test_a_held_instruction_asks_the_counterparty_once(facts, expected):
         "no_figures": [],
         "awaits_trust_bank": [],
         "other_sender": [],
-        "old_release_at_broker": [],
     }
 )
 def test_the_account_that_is_disclosed_for_the_requested_fund(facts, expected):

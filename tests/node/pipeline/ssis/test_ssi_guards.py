@@ -149,9 +149,7 @@ CODES = {"F1": "F1", "F2": "F2", "ALIAS1": "F1", "ALIAS2": "F2"}
 
 
 def merge(text: str) -> MergedSsis:
-    return merge_ssi_rows(
-        map(build_row, text.split("|")), [*map(parse, CURRENT)], CODES.get, has_chains=False
-    )
+    return merge_ssi_rows(map(build_row, text.split("|")), [*map(parse, CURRENT)], CODES.get)
 
 
 @rows(
@@ -191,7 +189,6 @@ def test_the_change_that_a_row_makes(text, change, kept):
         "account=F1 agent=- safekeeping=-": "empty remove",
         "account=F1 agent=ELSEJPJT": "other_bank safekeeping",
         "account=F1 agent=@ custodian=ELSEJPJT": "other_bank safekeeping",
-        "agent=@ custodian=ELSEJPJT": "no_chains agent",
         "agent=@|agent=ELSEJPJT": "twice since",
         "remove=maybe|account=F2|account=F2": "details_wrong_remove remove, empty remove, empty remove",
     }

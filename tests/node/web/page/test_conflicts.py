@@ -20,7 +20,6 @@ from scenes.trading.trades import message
 
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.staff import encode_staff_messages
-from node.pipeline.publishing.capabilities import Capability
 from node.pipeline.replica.assembly import business_date
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
@@ -423,13 +422,12 @@ async def test_the_page_and_the_answer_show_the_funds_that_the_queue_leaves_out(
     assert (await firm.open(trade.name))[0].count('<b class="turn">20</b>') == 22
 
 
-async def test_beside_release_0_9_0_the_broker_answers_only_a_raise_and_only_for_itself(scene, firms):
+async def test_the_broker_answers_only_a_raise_that_the_other_provider_has_missed_and_only_for_itself(
+    scene, firms
+):
     trade, broker = Trade(scene), firms[BROKER]
     await trade.overrule(less=10)
-    with patch(
-        "node.reporting.breaks.conflict_items.has_earlier_release",
-        lambda *asked: asked[2:] == (INVESTOR, Capability.OBJECTIONS),
-    ):
+    with patch("node.pipeline.settlement.conflicts.list_upgraded_since", lambda *asked: list(asked[2])):
         assert await list_answers(broker, trade) == {}
         assert await firms[INVESTOR].press(trade.name, RIGHT) == "done"
         await until(lambda: trade.instructed() == ["NEWM", "NEWM"])

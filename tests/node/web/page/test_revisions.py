@@ -31,8 +31,7 @@ from scenes.trading.corrected_tariffs import (
 )
 
 from adapters.clock import current_time
-from node.core.store.store import STORE_FILE, StoreError
-from node.operations.recovery.downgrade import downgrade
+from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
 from node.pipeline.tables.sent_trades import SentTrades
 from node.reporting.inspection.store_reader import StoreReader
@@ -290,14 +289,10 @@ async def test_a_corrected_calendar_moves_the_date_and_back(case, style, asks, a
         assert await case.items() == [None, None]
 
 
-async def test_a_restored_node_keeps_the_rules_and_the_item(case, monkeypatch):
+async def test_a_restored_node_keeps_the_rules_and_the_item(case):
     await case.agree("calculated")
     node, before = case.scene.sp2, await case.items()
     await node.stop()
-    # Other tests of this scene may have packed answers, which would be the first reason to refuse.
-    monkeypatch.setattr("node.operations.recovery.downgrade.has_packs", lambda _: False)
-    with pytest.raises(StoreError, match="backdated rules"):
-        downgrade(node.folder)
     for path in (one for name in (STORE_FILE, INDEX_FILE) for one in node.folder.glob(f"{name}*")):
         path.unlink()
     restore_store(node.folder)

@@ -185,7 +185,7 @@ async def test_a_contradicted_instruction_is_kept_or_replaced(scene: Scene, firm
 )
 async def test_a_row_merges_or_names_its_fault(cells: dict[str, str], expected: dict[str, str] | str):
     codes = {"F1": "F1", "ALIAS": "F1"}
-    merged = merge_ssi_rows([ListRow(2, KEY | cells)], [parse_ssi(SSI)], codes.get, has_chains=True)
+    merged = merge_ssi_rows([ListRow(2, KEY | cells)], [parse_ssi(SSI)], codes.get)
     found = [*merged.changes, *(one.cause for one in merged.faults)]
     assert found == [expected if isinstance(expected, str) else parse_ssi(expected)]
 
@@ -203,7 +203,7 @@ async def test_an_account_does_not_follow_to_another_intermediary(cells: dict[st
     if "intermediary2" in cells:
         chain |= {"intermediary2": "SCNDGB2L", "intermediary_account": "I1"}
     row, known = ListRow(2, KEY | cells), parse_ssi(SSI | chain)
-    merged = merge_ssi_rows([row], [known], {"F1": "F1"}.get, has_chains=True)
+    merged = merge_ssi_rows([row], [known], {"F1": "F1"}.get)
     assert [one.cause for one in merged.faults] == causes
 
 
