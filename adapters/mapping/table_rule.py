@@ -15,7 +15,8 @@ class TableRule(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     key: Literal["allocation_id", "reference", "none"] | None = None
-    """The field by which a later row identifies what it changes. Mappings of release 0.6.0 have none."""
+    """The field by which a later row identifies what it changes. If it is missing, the node
+    adds it, and asks again about action codes such as R."""
     files: Literal["changes", "state"] = "changes"
     """Whether a file holds marked changes, or the current state of its rows."""
     columns: dict[str, str] = {}
@@ -23,9 +24,8 @@ class TableRule(BaseModel):
     answers: dict[str, str] = {}
     """The answer to each question about the files, by the question's name or key, including declarations."""
     constants: dict[str, str] | None = None
-    """The value of each unread column that was constant or empty in the sample. Mappings up to release 0.7.0
-    lack it. They ask about every unfamiliar name beside a ticker and about codes such as C, X and Ca in any
-    column, and send no receipt for skipped rows."""
+    """The value of each unread column that was constant or empty in the sample. With `…`, every value
+    counts as new. With `?`, the column's field is asked for. If the table is missing, the node adds it."""
     paths: tuple[str, ...] = ()
     """For JSON, XML and fixed width, the paths that the sample has."""
     funds: str = ""

@@ -58,6 +58,7 @@ from node.daemon.startup_replay import StartupReplay
 from node.daemon.takeover_hooks import record_handlers
 from node.daemon.usage_records import keep_usage_records
 from node.daemon.workers import MakeWorkers, NodeWorkers, build_workers
+from node.onboarding.new_client.old_mappings import migrate_tables
 from node.onboarding.shadow.intake import ShadowIntake
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
@@ -127,6 +128,8 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
     metrics, collector = metrics_server(settings, sampler, readiness.is_ready), build_exporter(settings)
     settings.data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with lock_data_folder(settings.data_folder), rare_collections():
+        for client in settings.clients:
+            migrate_tables(client)
         async with AsyncExitStack() as stack:
             store, found = await _attach(stack, settings, network, ring)
             ledger = MirroredLedger(found.ledger, lambda: in_effect[0], store, found.growth.is_unreplicated)

@@ -60,11 +60,7 @@ from node.daemon.profile_checks import describe_needs
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
 from node.daemon.trial_checks import describe_trial
-from node.onboarding.new_client.guessed_codes import (
-    describe_guessed_codes,
-    describe_guessed_taxes,
-    describe_old_drafts,
-)
+from node.onboarding.new_client.old_mappings import describe_old_drafts, describe_table_migration
 from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
@@ -456,8 +452,7 @@ def _client(settings: ClientSettings, network: Network, node: NodeSettings) -> I
         does = f"reads {', '.join(settings.reads)}" if settings.reads else receives
         format_and_link = f"{settings.format.kind}, {does}, {settings.link.description}"
         yield _ok(subject, f"{client.institution.name}, {format_and_link}")
-        yield from (_warning(subject, text) for text in describe_guessed_codes(client))
-        yield from (_warning(subject, text) for text in describe_guessed_taxes(client))
+        yield from (_warning(subject, text) for text in describe_table_migration(settings))
         yield from (
             _warning(subject, text) for text in describe_shadowed_firms(settings.counterparties, network)
         )

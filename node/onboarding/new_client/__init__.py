@@ -31,7 +31,7 @@ Clients with their own tables or documents:
 
 Active clients:
     redraft, redraft_keys       a new draft, and the check that it names each trade as before
-    guessed_codes               the guesses of earlier releases in a client's mappings
+    old_mappings                migrates or reports the mappings that earlier releases drafted
 
 Without a node:
     new_mapping, stated_draft   `yakujo map new`, and its [table] mapping

@@ -41,6 +41,7 @@ from node.onboarding.new_client.sample_source import flatten_funds, read_samples
 from node.pipeline.tables import declarations
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
 from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.contract import ANY_VALUE_IS_NEW
 from node.pipeline.tables.layout import BLOCK_ACCOUNT, list_headings
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.master_data import MasterDataLookup
@@ -346,7 +347,7 @@ def _list_constants(file: LinkFile) -> Iterator[tuple[str, str]]:
         own = values.get(index, {""})
         if (file.layout.assigned.get(index) or IGNORED) in UNREAD_MEANINGS and len(own - {""}) <= 1:
             text = min(own)
-            yield heading, text if len(text) <= _CODE_CHARACTERS_MAX else "…"
+            yield heading, text if len(text) <= _CODE_CHARACTERS_MAX else ANY_VALUE_IS_NEW
 
 
 def _list_columns(file: LinkFile) -> Iterator[tuple[str, str]]:

@@ -127,7 +127,7 @@ class TableClient(Client):
                 problems = file.problems or [build_finding_problem(Finding("no_table"))]
                 return cls._reject(problems, changes=echo_unread_cancellations(file))
             return (receipt,)
-        left_out = [receipt] if file.skipped and file.layout.contract.knows_sample else []
+        left_out = [receipt] if file.skipped else []
         titles = repr(
             [one.text for one in file.layout.notes if one.states_terms or one.codes or one.status_word]
         )

@@ -37,6 +37,7 @@ From rows to messages:
 
 What rows do to earlier trades:
     verdicts, contract                 the decision table, on the terms of a link's contract
+    complete_rule                      completes a contract that lacks its key or constants
     identity, earlier_trades,          whole trades: join a file's versions, and compare the last with what
     sent_trades                        was sent
     changed_trades                     the earlier trades that faulty rows change, and the rows' versions

@@ -3,6 +3,7 @@
 import re
 from dataclasses import dataclass
 
+from adapters.formats.delimited.hints import is_ordinary_status
 from adapters.layout import SampleColumn
 from node.pipeline.tables.column_guess import BUY, SELL, find_side_word, is_cancelled
 
@@ -105,6 +106,11 @@ def is_action_word(text: str) -> bool:
     """Return whether a code can only mean new, amend or cancel. Digits and most letters may be sides."""
     is_word = len(text) > 1 and any(text.upper() in family for family in _FAMILIES)
     return is_word or text.upper() == "N" or is_cancelled(text) or _is_amended(text)
+
+
+def is_plain_action(text: str) -> bool:
+    """Return whether a link reads a code unasked. R amends in one system, and cancels in another."""
+    return is_action_word(text) or (len(text) > 1 and is_ordinary_status(text))
 
 
 def _is_amended(text: str) -> bool:

@@ -108,7 +108,7 @@ def read_blotter_table(layout: Layout, file: bytes) -> BlotterTable:
 
 
 def _round_amounts(layout: Layout, row: Row) -> None:
-    """Round a row's amounts. Without a record of its sample, a blotter is compared as it is written."""
+    """Round a row's amounts. An uploaded blotter is compared as it is written."""
     values, asks = row.values, layout.contract.knows_sample
     decimals = MINOR_UNITS[values[CURRENCY]]
     quantity = values.get(QUANTITY, Decimal(0)) * (values.get(meanings.FACTOR) or 1)

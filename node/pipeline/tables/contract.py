@@ -3,9 +3,14 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Final
 
 from adapters.mapping.table_rule import TableRule
-from node.pipeline.tables.meanings import IGNORED
+
+ANY_VALUE_IS_NEW: Final = "…"
+"""In `constants`: the sample's value is too long to keep, or is not known."""
+ASK_FOR_FIELD: Final = "?"
+"""In `constants`: the column needs an answer, whatever its heading suggests."""
 
 
 class RowKey(StrEnum):
@@ -21,20 +26,23 @@ class RowKey(StrEnum):
 class TableContract:
     """The terms on which a link reads a firm's files. The defaults are those of an upload on the page.
 
-    is_declared: the mapping names its key. holds_state: a row without an action replaces the earlier one.
-    ignored_columns: case-folded headings. ignored_titles: the titles that were declared irrelevant.
+    holds_state: a row without an action replaces the earlier one.
+    ignored_titles: the titles that were declared irrelevant.
     is_blotter: the rows are only compared, so they need no settlement date, fund or known counterparty.
-    constants: as in `TableRule`; None without a record of the sample. sampled: the sample's headings.
+    constants: as in `TableRule`; None for an upload, which has no sample. sampled: the sample's headings.
     """
 
     key: RowKey = RowKey.FIGURES
-    is_declared: bool = False
     holds_state: bool = False
-    ignored_columns: frozenset[str] = frozenset()
     ignored_titles: tuple[str, ...] = ()
     is_blotter: bool = False
     constants: Mapping[str, str] | None = None
     sampled: Sequence[str] = ()
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether a mapping names the key."""
+        return self.key is not RowKey.FIGURES
 
     @property
     def knows_sample(self) -> bool:
@@ -48,18 +56,13 @@ class TableContract:
 
 
 def load_contract(rule: TableRule) -> TableContract:
-    """Return a mapping's contract. One of release 0.6.0 has no key, and goes on changing whole trades."""
-    derived = RowKey.REFERENCE if RowKey.REFERENCE in rule.columns.values() else RowKey.FIGURES
+    """Return a mapping's contract. A sample is first read without a key, to find one."""
     titles = {name: answer for name, answer in rule.answers.items() if name.startswith("title_text")}
     # If any title matters, a changed one may be its successor.
     are_irrelevant = set(titles.values()) == {"irrelevant"}
     return TableContract(
-        key=RowKey(rule.key or derived),
-        is_declared=rule.key is not None,
+        key=RowKey(rule.key or RowKey.FIGURES),
         holds_state=rule.files == "state",
-        ignored_columns=frozenset(
-            name.casefold() for name, field in rule.columns.items() if field == IGNORED
-        ),
         constants=rule.constants,
         ignored_titles=tuple(name.partition(":")[2] for name in titles if are_irrelevant),
     )

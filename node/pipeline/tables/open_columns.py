@@ -9,7 +9,7 @@ from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.table import Table, TableColumn
 from node.pipeline.tables.amounts import is_row_balanced
 from node.pipeline.tables.column_guess import CURRENCY, EARLIER, SECURITY, has_word
-from node.pipeline.tables.contract import TableContract
+from node.pipeline.tables.contract import ASK_FOR_FIELD, TableContract
 from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import (
     COMMISSION,
@@ -46,6 +46,8 @@ def propose_open_columns(
         # Zeros that the sample left unread stay so. A day's few rows could make them fit any sum.
         if usual and has_no_effect(column.name, (usual, *column.values)):
             found[column.index] = IGNORED
+        elif usual == ASK_FOR_FIELD:
+            found[column.index] = ""
         elif table.paths:
             found[column.index] = _review_path(column, found[column.index], taken, is_sample=is_sample)
         elif not is_sample and found[column.index] in taken.keys() - {*REPEATABLE, QUANTITY}:

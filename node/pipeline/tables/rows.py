@@ -460,8 +460,6 @@ class RowReader:
             return
         if self._layout.contract.knows_sample:
             is_doubtful = self._known.may_name_another(name, isin)
-        elif not self._form.is_attended:  # as on other links, an ISIN needs no name to confirm it
-            is_doubtful = check is NameCheck.DIFFERS and all(one.scheme != ISIN for one in codes)
         else:  # two codes that agree need no name to confirm them
             is_doubtful = check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1)
         if is_doubtful:

@@ -1,7 +1,7 @@
 """The kind of file from which a client's table is taken: CSV and workbooks, or documents of one layout."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Self
 
 from adapters.catalog import LAYOUTS
@@ -10,6 +10,7 @@ from adapters.mapping.rules import MappingFile
 from adapters.mapping.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.problems import Rule
+from node.pipeline.tables.complete_rule import complete_rule
 
 DELIMITED: Final = "delimited"
 
@@ -27,7 +28,8 @@ class TableSource:
     def of(cls, mapping: MappingFile) -> Self:
         """Return the source of a mapping that has [table]."""
         assert mapping.table is not None
-        return cls(mapping.format, mapping.layout, mapping.table)
+        source = cls(mapping.format, mapping.layout, mapping.table)
+        return replace(source, rule=complete_rule(source.rule, source.headings))
 
     @property
     def is_document(self) -> bool:

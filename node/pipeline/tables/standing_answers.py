@@ -7,8 +7,7 @@ from typing import Final
 
 from typing_extensions import override
 
-from adapters.formats.delimited.hints import is_ordinary_status
-from node.pipeline.tables.action_codes import is_action_word
+from node.pipeline.tables.action_codes import is_plain_action
 from node.pipeline.tables.layout import BLOCK_ACCOUNT
 from node.pipeline.tables.meanings import IGNORED, REPEATABLE
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
@@ -95,11 +94,8 @@ class StandingAnswers(Questionnaire):
         if question.scope is Scope.COLUMN and question.proposed in self._meanings.values():
             is_rival = question.proposed not in REPEATABLE
             return IGNORED if is_rival and self._is_sample else question.proposed
-        if question.topic == "action_code":  # R replaces a trade in one system, and removes it in another
-            is_word = is_action_word(question.subject) or (
-                len(question.subject) > 1 and is_ordinary_status(question.subject)
-            )
-            return question.proposed if is_word else ""
+        if question.topic == "action_code":
+            return question.proposed if is_plain_action(question.subject) else ""
         is_guess = question.topic in _GUESSED and not self._is_sample
         return "" if is_guess or question.topic in _LOOKED_UP else question.proposed
 

@@ -181,9 +181,11 @@ class UnitFinder:
     ) -> Question:
         """Add an answer's reach to the question's key, so that a file beyond it is asked about again."""
         unlimited = replace(question, evidence=f"{question.evidence} []")
-        if found.units and self._holds_in_all_markets(form, unlimited, is_rate=is_rate):
-            return unlimited
-        return replace(question, evidence=f"{question.evidence} {self._list_reach(index, found)}")
+        limited = replace(question, evidence=f"{question.evidence} {self._list_reach(index, found)}")
+        if form.known_answer(limited) and not form.known_answer(unlimited):
+            return limited  # an answer keeps the reach with which it was saved
+        is_general = found.units and self._holds_in_all_markets(form, unlimited, is_rate=is_rate)
+        return unlimited if is_general else limited
 
     def _holds_in_all_markets(self, form: Questionnaire, question: Question, *, is_rate: bool) -> bool:
         """Tell whether a net amount checks the answer, or the answer is that the heading states no unit."""

@@ -247,10 +247,6 @@ def _is_descriptive(layout: Layout, row: GridRow, index: int, question: Question
     # The row says elsewhere what it does, so X under "Stamp Status" is about the tax.
     if _is_tax_status(name, text) and _states_action(layout, row):
         return True
-    # Without a record of the sample, nothing shows which values are usual. Only a harmless code passes.
-    if not contract.knows_sample:
-        is_ignored = name.casefold() in contract.ignored_columns and not is_status
-        return is_ignored and bool(_HARMLESS_CODE.fullmatch(text))
     if _states_status(text, is_status_column=is_status) or _is_deciding_heading(name):
         return False
     # A row that is no trade can be left out by its kind.
@@ -334,7 +330,12 @@ def _may_be_flag(heading: str, text: str) -> bool:
     codes = (one.strip(" .") for one in re.split(r"[;,|]", text))
     flags = (one for one in codes if _FLAG.fullmatch(one) and one.upper() not in _DENIALS)
     is_unknown = any(not states_side(one) and not is_ordinary_status(one) for one in flags)
-    return is_unknown and not has_word(" ".join(expand_words(heading)), _DESCRIPTIVE)
+    return is_unknown and not only_describes(heading)
+
+
+def only_describes(heading: str) -> bool:
+    """Tell whether a heading, such as Trader or Country, shows that its short codes change no row."""
+    return has_word(" ".join(expand_words(heading)), _DESCRIPTIVE)
 
 
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:

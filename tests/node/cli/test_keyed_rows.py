@@ -224,13 +224,10 @@ def test_a_number_that_restarts_each_day_overwrites_no_trade(links, contract: st
 
 
 @pytest.mark.heavy
-@pytest.mark.parametrize(
-    ("contract", "cause"), [('key = "none"', "have no key"), ("", "could mean two rows")]
-)
-def test_the_bust_of_an_equal_fill_does_not_cancel_the_first(links, contract: str, cause: str):
-    with links(contract, has_blocks=False).restart() as link:
+def test_the_bust_of_an_equal_fill_does_not_cancel_the_first(links):
+    with links('key = "none"', has_blocks=False).restart() as link:
         assert [send(link, one, has_blocks=False) for one in ("+k", "=k", "-k")] == [["F1=600"], [], []]
-        assert cause in link.take_rejections()
+        assert "have no key" in link.take_rejections()
 
 
 @pytest.mark.heavy

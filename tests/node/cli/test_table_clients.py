@@ -263,7 +263,7 @@ def test_identifiers_distinguish_trades_without_a_number(unnumbered: Link):
         ("11", "AL1,O2,NEW,Buy,F2,5", []),
         ("10", "AL2,O1,NEW,Buy,F1,5", ["F1=5"]),
         ("10", "AL3,O1,CANCEL,Buy,F1,5 AL4,O1,NEW,Buy,F1,6", []),
-        ("10", "AL1,O1,CANCEL,Buy,F1,5 AL1,O1,NEW,Buy,F2,5", ["cancel", "F2=5"]),
+        ("10", "AL1,O1,CANCEL,Buy,F1,5 AL1,O1,NEW,Buy,F2,5", ["F2=5"]),
         ("12", ",O1,NEW,Buy,F1,9", []),
         ("20.2533", ",,NEW,Buy,F1,8", ["F1=8"]),
         ("20.25", ",,NEW,Buy,F1,8", []),
@@ -327,8 +327,8 @@ def test_a_rebooked_commission_does_not_only_cancel_its_trade(unnumbered: Link):
         return raw.replace(b"JP3633400001,2800,JPY", b"US5949181045,400,USD")
 
     assert unnumbered.send(file("NEW,60")) == ["F1=300"]
-    assert unnumbered.send(file("CANCEL,60", "NEW,70")) == ["cancel", "F1=300"]
-    assert unnumbered.send(file("NEW,70", "CANCEL,60")) == []
+    assert unnumbered.send(file("CANCEL,60", "NEW,70")) == []
+    assert "have no key" in unnumbered.take_rejections()
     assert unnumbered.upload(file("NEW,80")) == ["replace"]
 
 
@@ -353,13 +353,13 @@ def report(row: str = "Filled,FF,Buy", title: str = "Printed by abc") -> bytes:
 
 def test_the_second_days_file_is_read_like_the_first(tmp_path: Path):
     options = ("--column=ignored=Lot Method", "--answer=title_text:Printed by abc=irrelevant")
-    with add(tmp_path, report(), *options, contract='key = "reference"') as link:
-        for file in (report(title="Printed by xyz"), report("Filled,HC,BC"), report().upper()):
+    with add(tmp_path, report(), *options) as link:
+        for file in (report(title="Printed by xyz"), report("Filled,FF,BC"), report().upper()):
             assert link.read(file) == ["buy F1=100"]
         assert link.read(report("Filled,FF,SS")) == ["sell F1=100"]
         for text in ("in thousands", "CANCELLED", "USD", "sales", "F2", "Fund: Growth", "prices per 100"):
             assert link.send(report(title=f"Printed by xyz - {text}")) == [], text
-        for text in ("X", "Cancelled", "in thousands", "USD", "Sell", "F2"):
+        for text in ("X", "HC", "Cancelled", "in thousands", "USD", "Sell", "F2"):
             assert link.send(report(f"Filled,{text},Buy")) == [], text
         assert "status:Status: ZZ=" in link.read(report("ZZ,FF,Buy"))[0]
         assert [link.send(report(f"{one},FF,Buy")) for one in ("Filled", "Cancelled")] == [

@@ -1,7 +1,6 @@
 """A firm declares its cells once, descriptive cells stop no trade, and a bad row stops only its own deal."""
 
 import json
-import re
 from contextlib import contextmanager
 from datetime import date
 from decimal import Decimal
@@ -16,7 +15,6 @@ from adapters.formats.delimited.cell_values import split_affix
 from adapters.formats.delimited.date_patterns import read_patterned_date
 from node.consortium.setup.settings import load_settings
 from node.operations.enrolment.planned_node import PlannedNode
-from node.pipeline.clients.client import clear_mapping_cache
 
 pytestmark = pytest.mark.heavy
 SECURITIES = """isin,name,kind,ticker,market,currency
@@ -73,13 +71,9 @@ def add(*given: bytes | str) -> tuple[int, str]:
 
 
 @contextmanager
-def connect(*given: bytes | str, is_released: bool = False):
+def connect(*given: bytes | str):
     code, said = add(*given)
     assert not code, said
-    if is_released:
-        mapping = Path("sp1/mappings/desk/trades.toml")
-        mapping.write_text(re.sub(r"(?s)\[table.constants].*?\n\n", "", mapping.read_text()))
-        clear_mapping_cache()
     plan = PlannedNode(Path("sp1"), load_settings(Path("sp1/node.toml")), MANAGER)
     with plan.run(plan.drafts) as run:
         yield Link(plan, run)
@@ -210,39 +204,32 @@ def test_a_side_can_cancel_or_leave_out_its_row_and_the_receipt_counts_it():
         assert link.send(write({"Ref": "T2", "Side": "Cancel Sell"})) == []
 
 
-@pytest.mark.parametrize("is_released", [False, True])
-def test_a_name_stops_only_if_it_fits_another_security(is_released):
+def test_a_name_stops_only_if_it_fits_another_security():
     def name(ticker, text):
         return write({"ISIN": None, "Symbol": ticker, "Name": text})
 
-    with connect(name("AAPL", "Apple Inc"), is_released=is_released) as link:
-        assert (link.read(name("GOOGL", "ALPHABET INC-A")) == ["buy F1=600"]) is not is_released
+    with connect(name("AAPL", "Apple Inc")) as link:
+        assert link.read(name("GOOGL", "ALPHABET INC-A")) == ["buy F1=600"]
         for other in ("Citigroup Inc", "CITIGROUP INC COM NEW", "ALPHABET INC-A", "CITIGRO"):
             assert link.send(name("AAPL", other)) == [], other
-        if not is_released:
-            assert link.read(name("KO", "COCA-COLA CO/THE")) == ["buy F1=600"]
-            for wrong in (
-                ("COKE", "COCA COLA CO"),
-                ("GOOG", "ALPHABET INC-CL A"),
-                ("AAPL", "APPLE HOSP REIT"),
-            ):
-                assert link.send(name(*wrong)) == [], wrong
+        assert link.read(name("KO", "COCA-COLA CO/THE")) == ["buy F1=600"]
+        for wrong in (("COKE", "COCA COLA CO"), ("GOOG", "ALPHABET INC-CL A"), ("AAPL", "APPLE HOSP REIT")):
+            assert link.send(name(*wrong)) == [], wrong
 
 
-@pytest.mark.parametrize("is_released", [False, True])
-def test_an_unread_column_asks_about_words_and_about_new_codes_where_it_was_constant(is_released):
+def test_an_unread_column_asks_about_words_and_about_new_codes_where_it_was_constant():
     row = {"Dom": "US", "Misc": "", "Investment": "AAPL", "Venue": "XNAS"}
     sample = write(row, row | SECOND | {"Dom": "IN"})
     ignored = (f"--column=ignored={one}" for one in ("Dom", "Misc", "Investment"))
-    with connect(sample, *ignored, is_released=is_released) as link:
+    with connect(sample, *ignored) as link:
 
         def is_read(cells):
             return link.read(write(row | cells))[0].startswith("buy")
 
         assert is_read(CITI | {"Investment": "C"})
         assert is_read({"Venue": "PTS", "Desk": "East"})
-        assert is_read({"Dom": "CA"}) is not is_released
-        assert is_released or not is_read(CITI | {"Investment": "C", "Misc": "C"})
+        assert is_read({"Dom": "CA"})
+        assert not is_read(CITI | {"Investment": "C", "Misc": "C"})
         for cells in (
             {"Dom": "VOID"},
             {"Misc": "X"},

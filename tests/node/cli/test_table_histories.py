@@ -4,7 +4,7 @@ import os
 from collections import Counter
 from collections.abc import Iterator
 from decimal import Decimal
-from itertools import count
+from itertools import count, product
 from random import Random
 from typing import NamedTuple
 
@@ -103,9 +103,11 @@ def iter_bookings(random: Random, style: str, export: str) -> Iterator[tuple[lis
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
-@pytest.mark.parametrize("channel", ["send", "upload"])
 @pytest.mark.parametrize("export", ["growing", "changes"])
-@pytest.mark.parametrize("style", ["one number", "new numbers", "allocation IDs", "no IDs"])
+@pytest.mark.parametrize(
+    ("style", "channel"),
+    [*product(("one number", "new numbers", "allocation IDs"), ("send", "upload")), ("no IDs", "upload")],
+)
 def test_the_trades_in_force_follow_the_book(links, style: str, export: str, channel: str, seed: int):
     random, files, rows = Random(f"{style} {export} {seed}"), [], []
     bookings, is_agreed = iter_bookings(random, style, export), random.random() < 0.5
@@ -115,8 +117,6 @@ def test_the_trades_in_force_follow_the_book(links, style: str, export: str, cha
             rows = [*rows * (export == "growing"), *(row for new, _ in batch for row in new)]
             files.append(build_file(rows, is_numbered="number" in style))
             resent = random.choice(files) + b"\n" * random.randint(0, 1) if channel == "send" else files[-1]
-            if (style, export) == ("no IDs", "changes"):  # in other bytes, a row may be an equal second fill
-                resent = resent.rstrip() + b"\n"
             for file in (files[-1], resent):
                 print(file.decode(), getattr(link, channel)(file), link.take_rejections())
                 if is_agreed:
@@ -140,7 +140,7 @@ VERSIONS = {
     "0": Trade(price=Decimal(0), commission=0),
 }
 ACTIONS = {"+": "NEW", "-": "CANCEL", "~": "AMEND"}
-EITHER = (
+CHANGES = (
     # files; the versions in force afterwards; the rejection of the last file
     ("+a | -a +c | -a", "c", None),
     ("+a | -a +d | -a", "d", None),
@@ -174,15 +174,6 @@ EITHER = (
     ("+t | -t +u", "u", ""),
     ("+a | -b +c | -b +c", "a", None),
     ("+a | -b +c | -a +b", "b", ""),
-)
-UNNUMBERED = (
-    ("+t | -2 | +b", "t", "still stands"),
-    ("+a | +2 | -t +v | +v", "a2", "still stands"),
-    ("+a | +2 | -t | -a | -2 +v", "v", ""),
-    ("+a | +2 | -t +v | -a +b", "b2", ""),
-    ("+a +4 | +a +4 -4 +2", "t", ""),
-)
-NUMBERED = (
     ("+a | -0", "", ""),
     ("+a | -c", "", ""),
     ("+b | ~a | -c", "", ""),
@@ -204,19 +195,26 @@ NUMBERED = (
 )
 
 
-@pytest.mark.parametrize(
-    ("number", "files", "in_force", "rejection"),
-    [*(("", *one) for one in (*EITHER, *UNNUMBERED)), *(("T1,,", *one) for one in (*EITHER, *NUMBERED))],
-)
-def test_a_link_applies_a_change_whole_or_not_at_all(links, number, files, in_force, rejection):
-    with links[bool(number)].restart() as link:
+@pytest.mark.parametrize(("files", "in_force", "rejection"), CHANGES)
+def test_a_link_applies_a_change_whole_or_not_at_all(links, files, in_force, rejection):
+    with links[True].restart() as link:
         for file in files.split("|"):
-            rows = [row for sign, name in file.split() for row in VERSIONS[name].write(ACTIONS[sign], number)]
-            print(link.take_rejections(), link.send(build_file(rows, is_numbered=bool(number))))
+            rows = [row for sign, name in file.split() for row in VERSIONS[name].write(ACTIONS[sign], "T1,,")]
+            print(link.take_rejections(), link.send(build_file(rows, is_numbered=True)))
             agree_to_all(link)
         told = link.take_rejections()
         assert count_in_force(link) == Counter(map(VERSIONS.get, in_force)), told
         assert rejection is None or (rejection in told if rejection else not told), told
+
+
+@pytest.mark.parametrize("rows", ["-a", "-a +c", "+c -a", "+a -a +b", "~b", "-t +v"])
+def test_a_link_changes_no_trade_by_its_figures(links, rows: str):
+    with links[False].restart() as link:
+        link.send(build_file(Trade().write("NEW"), is_numbered=False))
+        agree_to_all(link)
+        lines = [row for sign, name in rows.split() for row in VERSIONS[name].write(ACTIONS[sign])]
+        assert link.send(build_file(lines, is_numbered=False)) == []
+        assert link.take_rejections()
 
 
 @pytest.mark.parametrize("files", ["+a ~b ~c | ~b", "+a -0 +c | -0"])

@@ -17,7 +17,6 @@ from node.consortium.setup.settings import load_settings
 from node.onboarding.new_client.client_files import ClientFiles
 from node.onboarding.new_client.sample_check import find_draft_problems
 from node.operations.enrolment.planned_node import PlannedNode
-from node.pipeline.clients.client import clear_mapping_cache
 
 MAPPING = Path("sp1/mappings/desk/trades.toml")
 DOUBTFUL = b"""Printed by O'Neil
@@ -205,36 +204,6 @@ def test_later_sides_are_read_if_they_are_plain_or_declared(tmp_path):
         for code, side in {"Short": "sell", "Cover": "buy", "SELLS": "sell"}.items():
             assert link.read(file(code)) == [f"{side} F1=700"]
         assert "side_code:BUYS=" in link.read(file("BUYS"))[0]
-
-
-def test_check_lists_the_codes_that_an_earlier_release_may_have_guessed():
-    codes = ("--answer=action_code:R=amend", "--answer=action_code:CANCEL=cancel")
-    add(table("Trade Ref,Action,Fund,Side,Quantity", "T1,N,F1,Buy,100"), *codes)
-    Path("sp1/onboarding/desk.toml").rename("sp1/clients/desk.toml")
-    declared = yakujo("check", "sp1", "--json")
-    MAPPING.write_text(MAPPING.read_text().replace('key = "reference"\n', ""))
-    clear_mapping_cache()
-    released = yakujo("check", "sp1", "--json")
-    assert "guessed" not in declared.stdout
-    assert "may have guessed the action codes R = amend." in released.stdout
-    assert released.returncode == declared.returncode
-
-
-@pytest.mark.heavy
-def test_check_names_a_tax_that_an_earlier_release_has_guessed():
-    def is_named(old: str = "", new: str = "") -> bool:
-        MAPPING.write_text(MAPPING.read_text().replace(old, new))
-        clear_mapping_cache()
-        return "guessed that the column Tax is consumption tax" in yakujo("check", "sp1", "--json").stdout
-
-    add(
-        table("Trade Ref,Fund,Side,Quantity,Commission,Tax", "T1,F1,Buy,100,280,28"),
-        "--column=consumption_tax=Tax",
-    )
-    Path("sp1/onboarding/desk.toml").rename("sp1/clients/desk.toml")
-    assert not is_named()
-    assert is_named("[table.constants]\n", "")
-    assert not is_named("[table.answers]\n", "[table.answers]\ntax_kind = 'consumption_tax'\n")
 
 
 def test_a_counter_is_asked_about_without_a_unit():

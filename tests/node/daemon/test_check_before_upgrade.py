@@ -56,5 +56,5 @@ def test_a_running_node_of_an_earlier_release_is_checked_with_its_ledger(tmp_pat
         warnings = dict(list_findings(node, "warning"))
         assert list(dict(list_findings(node, "error"))) == ["matching"]
         assert writer.execute("PRAGMA user_version").fetchone() == (19,)
-    assert "guessed the action codes R = cancel" in warnings["client numbered"]
+    assert "guessed action_code:R=cancel in" in warnings["client numbered"]
     assert "earlier release" in warnings["data"]

@@ -35,7 +35,6 @@ from node.pipeline.history.message_state import (
     MessageState,
     find_senders,
     find_state,
-    is_processed,
     read_local_echoes,
 )
 from node.pipeline.history.pending_submissions import find_pending_cancellations, find_similar_unnumbered
@@ -175,8 +174,6 @@ class _LinkTrade:
             verdict = Verdict(Mark.CANCEL, Fit.WITHDRAWN)  # it repeats a row from before the other booking
         for note in self._iter_unapplied(verdict) if rows.action == CANCEL else ():
             record(note)
-        if not (rows.is_numbered or rows.figures.allocation_ids or rows.history):
-            verdict = self._check_equal_fill(verdict, record)
         found = self._act(verdict)
         # A cancellation counts even if it has overtaken its trade, so that the trade is not booked after it.
         is_early = (verdict.mark, verdict.fit) == (Mark.CANCEL, Fit.UNSENT)
@@ -191,22 +188,6 @@ class _LinkTrade:
             return []
         names = (self._first.reference, *rows.targets) if rows.is_numbered else rows.figures.allocation_ids
         return sorted(set(names))
-
-    def _check_equal_fill(self, verdict: Verdict, record: Callable[[SupersededMessage], None]) -> Verdict:
-        """Note a keyless row that repeats a trade in another file. A later cancellation may mean either."""
-        if verdict.fit is not Fit.CURRENT:
-            return verdict
-        name = self._digest("equal fill", verdict.trades[0].reference)
-        if self._resolve(name).records:
-            return replace(verdict, fit=Fit.TWO_ROWS) if verdict.mark is Mark.CANCEL else verdict
-        if verdict.mark is Mark.NEW and not is_processed(
-            self._connection, self._ready.source, self._client.name
-        ):
-            outline = MessageOutline(
-                reference=name, kinds=(self._first.kind,), trade_date=self._rows.figures.trade_date
-            )
-            record(SupersededMessage(source=name, outline=outline, by=self._first.reference))
-        return verdict
 
     def _act(self, verdict: Verdict) -> Submission | Finding | DirectReply:
         rows, submission, free = (

@@ -154,6 +154,7 @@ async def test_a_possible_duplicate_leaves_once_as_a_further_trade(provider: Pro
 @pytest.mark.parametrize("client", trades.TABLES)
 def test_a_tables_next_file_amends_and_cancels_the_right_trades(provider: Provider, client: str):
     clients, (repeated, amended, cancelled) = provider.clients, trades.TABLES[client]
+    assert "\nkey = " in (provider.node / "mappings" / client / "trades.toml").read_text()
     changes = build_table(client, "AMEND", amended, extra_yen=7), build_table(client, "CANCEL", cancelled)
     rows = b"".join(one.partition(b"\n")[2] for one in changes)
     known = {one["trade"] for one in as_data("trade", "list", provider.node)}
