@@ -60,7 +60,7 @@ def describe_table_migration(client: ClientSettings) -> Iterator[str]:
         if guesses := _list_guesses(mapping):
             yield CodedText("check_table_guesses", mapping=path.name, guesses=", ".join(guesses))
         unknown = (heading for heading, one in (rule.constants or {}).items() if one == ANY_VALUE_IS_NEW)
-        unread = [heading for heading in unknown if not only_describes(heading)]
+        unread = [heading for heading in unknown if heading in rule.columns and not only_describes(heading)]
         if unread and mapping.table.constants is None:
             yield CodedText("check_table_unread", mapping=path.name, headings=", ".join(unread))
 

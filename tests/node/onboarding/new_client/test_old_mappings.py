@@ -144,6 +144,7 @@ def test_check_says_what_the_start_will_change(node: Path):
     (node / "onboarding/desk.toml").rename(node / "clients/desk.toml")
     [client] = (one for one in load_settings(node / "node.toml").clients if one.name == "desk")
     mapping = node / "mappings/desk/trades.toml"
+    mapping.write_text(mapping.read_text().replace('"Side" = "side"\n', ""))  # its heading suffices
     mapping.chmod(0o640)
     before, said = mapping.read_bytes(), list_warnings()
     assert 'is read with key = "reference"' in said
@@ -153,7 +154,10 @@ def test_check_says_what_the_start_will_change(node: Path):
 
     migrate_tables(client)
     saved = tomllib.loads(mapping.read_text())["table"]
-    assert (saved["key"], saved["constants"]) == ("reference", {"Trader": "…", "Code": "…", "Tax": "?"})
+    assert (saved["key"], saved["constants"]) == (
+        "reference",
+        {"Side": "…", "Trader": "…", "Code": "…", "Tax": "?"},
+    )
     assert list(saved["answers"]) == ["counterparty", "tax-53f6e5070d51234a"]
     assert "trades.toml" not in list_warnings()
 
