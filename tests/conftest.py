@@ -7,6 +7,7 @@ import gc
 import os
 import signal
 import sys
+from collections.abc import Iterator
 from contextvars import ContextVar
 from pathlib import Path
 
@@ -158,3 +159,12 @@ def shared_directory() -> Path:
     if not named:
         pytest.skip("set YAKUJO_SHARED to the directory of samples and schemas to run this")
     return Path(named)
+
+
+@pytest.fixture
+def earlier_intake() -> Iterator[None]:
+    """Let a test's nodes make trades on a matching version before 8: see scenes/ledger/earlier_intake.py."""
+    from scenes.ledger.earlier_intake import read_as_earlier_releases  # noqa: PLC0415 - it imports the pipeline
+
+    with read_as_earlier_releases():
+        yield

@@ -29,7 +29,7 @@ Likeness = Callable[[Table], object]
 
 LEAVES_OUT, IGNORES = "leaves_out", "ignores"
 WITHOUT_AMOUNTS = "@without_amounts"
-"""Is set for a `says` rule's conditions if an MT514's amounts are incomplete, and before matching/8."""
+"""Is set for a `says` rule's conditions if an MT514's amounts are incomplete."""
 _CHOICE = re.compile(r"\[[^]]*\]")
 _IGNORABLE = re.compile(
     r"terms/(bond/|@index_ratio)|settlement_(amount|currency)|@rate_by|@original_net|@quote|step_out"

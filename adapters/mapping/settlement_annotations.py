@@ -19,7 +19,6 @@ from canonical.message import Message, Role
 from canonical.settlement.annotations import (
     Annotation,
     annotate,
-    list_own_details,
     list_parts,
     list_settlements,
     with_settlements,
@@ -37,13 +36,11 @@ def annotate_settlement(
     parts: Sequence[NativeMessage],
     messages: Sequence[Message],
     is_firm: IsFirm,
-    *,
-    keeps_details: bool = True,
 ) -> tuple[Message, ...]:
-    """Complete the messages that were read from `parts`. keeps_details: the matching version holds them."""
+    """Complete the messages that were read from `parts`."""
     stating = [one for one in messages if isinstance(one, Stating)]
     if mapping is None or mapping.format not in PARTY_READERS or not stating:  # no field is left unread
-        return tuple(one if keeps_details else annotate(one, list_own_details(one)) for one in messages)
+        return tuple(messages)
     rules: _MappingRules | None = mapping.material_checks.get("settlement")
     if rules is None:
         rules = mapping.material_checks["settlement"] = _MappingRules(mapping)
@@ -52,7 +49,7 @@ def annotate_settlement(
     if not statements:
         return tuple(messages)
     return tuple(
-        _annotated(one, statements, is_firm, rules, keeps_details=keeps_details)
+        _annotated(one, statements, is_firm, rules)
         if isinstance(one, Stating) and (list_parts(one) or one is fullest)
         else _with_short_sale(one, statements)
         for one in messages
@@ -133,12 +130,7 @@ def list_levels(parts: Sequence[NativeMessage], funds: int) -> Iterator[tuple[in
 
 
 def _annotated(
-    message: Stating,
-    statements: Sequence[_Statement],
-    is_firm: IsFirm,
-    rules: _MappingRules,
-    *,
-    keeps_details: bool,
+    message: Stating, statements: Sequence[_Statement], is_firm: IsFirm, rules: _MappingRules
 ) -> Message:
     """Add a message's conditions, and its funds' chains if the mapping reads any details."""
     funds, found = list_parts(message), list[Annotation]()
@@ -147,12 +139,12 @@ def _annotated(
         index = statement.index if statement.index is not None and statement.index < len(funds) else None
         fund = funds[index] if index is not None else None
         parties = list(_with_owners(statement.parties, message, fund, is_firm))
-        details = (fund.settlement if fund and keeps_details else None) or Settlement()
+        details = (fund.settlement if fund else None) or Settlement()
         conditions[index] = overlay_conditions(conditions.get(index), statement.conditions)
         own = list(statement.unread)
         for side in Role:
             chain = StatedChain(side, [one for one in parties if one.side is side])
-            if chain.parties and index is not None and rules.reads_details and keeps_details:
+            if chain.parties and index is not None and rules.reads_details:
                 details = settlements[index] = chain.complete(details, parties)
             own += chain.list_unread(details)
         known = [details.place, *list_details(details.broker), *list_details(details.investor)]

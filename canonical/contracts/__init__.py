@@ -67,6 +67,9 @@ OLDEST_FOR_NEW_MESSAGES = "matching/8"
 DRAFTS = frozenset[str]()
 """Versions that may still change. A release has none."""
 
+WITHOUT_SETTLEMENT_DETAILS = frozenset({"matching/1", "matching/2"})
+"""Versions that know no settlement details, trust bank's affirmation or cancellation of one fund."""
+
 SPEAKING_FIRST = frozenset(
     {"matching/4", "matching/5", "matching/6", "matching/7", "matching/8", "matching/9"}
 )
@@ -162,6 +165,11 @@ def takes_new_messages(contract: str) -> bool:
     """Return whether a version, by its name or id, is OLDEST_FOR_NEW_MESSAGES or later, installed or not."""
     number = contract.partition(":")[0].partition("/")[2]
     return number.isdecimal() and int(number) >= int(OLDEST_FOR_NEW_MESSAGES.partition("/")[2])
+
+
+def choose_trial_version(contract: str) -> str:
+    """Return the version on which to try new messages offline: a network's own, or else the newest."""
+    return contract if takes_new_messages(contract) else NEWEST
 
 
 def is_list(key: str) -> bool:

@@ -29,7 +29,7 @@ from node.onboarding.new_client.sample_source import list_layout_names
 from node.onboarding.new_client.standard_questions import ask_about_custodian
 from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
-from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.master_data import MasterDataLookup
 
 
 def draft_client(
@@ -98,9 +98,7 @@ def _draft(
 def add_table_mapping(new: Addition, draft: NewClient, options: DraftOptions) -> NewClient:
     """Read a saved draft's sample, and save its contract. Exit if questions stay open."""
     with (plan := new.plan()).run([]) as run:
-        known = build_lookup(
-            run.parser.directory.state, new.firm.lei, run.parser.contract, codes=dict(new.codes)
-        )
+        known = MasterDataLookup(run.parser.directory.state, new.firm.lei, codes=dict(new.codes))
         survey = hold_interview(
             TableSample(
                 {"": draft.sample, **draft.further_samples},

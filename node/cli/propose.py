@@ -87,7 +87,7 @@ def contract(
     name: Annotated[
         str,
         typer.Argument(
-            metavar="CONTRACT", help="The matching version: its name, such as matching/2, or its id."
+            metavar="CONTRACT", help="The matching version: its name, such as matching/9, or its id."
         ),
     ],
     folder: Folder = HERE,
@@ -216,7 +216,7 @@ def rules(
     """Write a firm's statement that a rules document applies between it and a counterparty.
 
     The rules apply once both sides have made the same statement, to trades from the document's trade date on.
-    Before matching/7, that date must then still be in the future. The command writes the statement and, next
+    The command writes the statement and, next
     to it, the document with its own key. A provider of the firm submits both. On the ledger only the
     providers of the two sides can read the document.
     """
@@ -290,7 +290,7 @@ def master_data(
     as `yakujo data calendar make` drafts them. [market]: a market's time zone, deadlines, settlement days and
     required details, as in conf/markets.
 
-    A list of securities has the column isin and optionally japan_code and name. From matching/5 on it may
+    A list of securities has the column isin and optionally japan_code and name. It may
     have english_name and kind, and for bonds coupon, frequency, convention, maturity, dated and first_coupon.
     For a long list, the members vote on the new entries in batches: the other members propose the same file.
 
@@ -483,7 +483,7 @@ def _contract_id(name: str) -> str:
         return known.get(name, name)
     if ":" in name:
         raise SetupError(
-            f"{name} is not a matching version id: write matching/2, a colon and 64 hexadecimal digits"
+            f"{name} is not a matching version id: write matching/9, a colon and 64 hexadecimal digits"
         )
     raise SetupError(f"this release has no matching version {name}: it has {', '.join(sorted(known))}")
 

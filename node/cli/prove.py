@@ -56,7 +56,7 @@ TermsOnly = Annotated[
     typer.Option(
         "--terms",
         help="Write instead one file that shows a trade's agreed terms, and who signed them. "
-        "From matching/6 on.",
+        "The trade must have been agreed on matching/6 or later.",
     ),
 ]
 Named = Annotated[

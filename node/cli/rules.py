@@ -25,7 +25,7 @@ from node.cli.options import (
     print_json,
 )
 from node.cli.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
-from node.consortium.network_state.market_rules import has_tokyo_time, reads_by_currency
+from node.consortium.network_state.market_rules import has_tokyo_time
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.resolver import StatedFacts
 from node.consortium.securities.trade_market import NO_COUNTRY, choose_countries
@@ -218,7 +218,7 @@ def _calculate(
         now.calendars,
         now.markets,
         list(now.security_terms.values()),
-        is_in_tokyo=has_tokyo_time(now, document.from_trade_date) if reads_by_currency(state) else None,
+        is_in_tokyo=has_tokyo_time(now, document.from_trade_date),
         find_country=partial(_find_country, state.securities),
         list_notes=partial(_list_notes, document.rules),
     )

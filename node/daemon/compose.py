@@ -412,8 +412,7 @@ def _copies(
 
 
 def _parser(handlers: EntryHandlers) -> Callable[[], MessageParser]:
-    network_state, deferral = handlers.network_state, handlers.deferral
-    return make_parser_factory(network_state, handlers.secrets.acts_for, lambda: deferral.chosen)
+    return make_parser_factory(handlers.network_state, handlers.secrets.acts_for)
 
 
 def _accepts(guarded: LedgerAttachment | None) -> Callable[[], bool]:

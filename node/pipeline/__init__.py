@@ -6,7 +6,6 @@ history         looks up earlier messages and their state
 publishing      turns the outbox into ledger blocks and publishes them
 trade_notes     notes, assignments and user actions on trades, as ledger entries
 funds           funds that firms manage themselves: private records, lookup and sharing
-compatibility   fits messages to the network's matching version
 terms           resolves, completes and checks the terms of a mapped trade
 writers         completes and checks instructions, answers and copies
 tables          reads tables of trades in a firm's own layout

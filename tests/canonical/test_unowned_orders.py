@@ -6,7 +6,7 @@ import pytest
 from scenes.trading.order_desks import BOTH, Desks, nets
 from scenes.trading.trades import BROKER, INVESTOR, message
 
-from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 
 
 def send_table(desks, sender, order, funds=BOTH, **words):
@@ -82,9 +82,6 @@ def test_a_bust_reaches_the_trade(number):
     assert [desks.confirm(orders="a", cites=""), desks.bust()] == ["MAGR", "CREQ"]
 
 
-def test_an_earlier_version_gets_the_number_as_the_clients():
+def test_an_earlier_version_cannot_hold_the_mark():
     stated = message({"notice": "N", "links": {"client_order": "7", "unowned_from_broker": "7"}})
     assert [has_unsupported_fields(stated, f"matching/{one}") for one in (7, 8)] == [True, False]
-    assert fit_to_version((stated,), "matching/7").messages == (
-        message({"notice": "N", "links": {"client_order": "7"}}),
-    )

@@ -12,7 +12,7 @@ from scenes.trading.trades import BROKER, INVESTOR, MORNING, Replica, message, s
 
 from canonical.answer import answers
 from canonical.calendar import Calendar
-from canonical.contracts import CONTRACTS, NEWEST
+from canonical.contracts import CONTRACTS, NEWEST, WITHOUT_SETTLEMENT_DETAILS
 from canonical.contracts.matching.v1.statements import figures_of
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
@@ -25,7 +25,7 @@ from canonical.rules.charges import Level
 from canonical.security import AccrualConvention, Coupon, SecurityKind, SecurityTerms
 from canonical.submission import Submission
 from canonical.trade import FundFigures
-from node.pipeline.compatibility.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
+from node.pipeline.contracts.unsupported_fields import is_kind_of_matching3
 
 OUTCOME = TypeAdapter[AnyOutcome](AnyOutcome)
 EVENING = MORNING.replace(hour=18)
@@ -69,7 +69,7 @@ def test_every_entry_is_answered(
     """Each receipt, rejection or result has one encoding, and a text for both sides."""
     replica = Replica(contract=contract, rules=rules, time=EVENING, calendars=tuple(calendars))
     for entry in entries:
-        if contract in WITH_EARLIER_RELEASES and any(map(needs_newer_release, entry.messages)):
+        if contract in WITHOUT_SETTLEMENT_DETAILS and any(map(is_kind_of_matching3, entry.messages)):
             continue  # a node skips it
         outcomes = replica.apply(entry)
         assert outcomes or isinstance(entry.messages[0], Reminder)

@@ -43,12 +43,6 @@ class Draft(NamedTuple):
     to_end: tuple[str, ...]
     differences: tuple[DraftDifference, ...] | None = None
 
-    @property
-    def has_dependent_requests(self) -> bool:
-        """Whether a request rebooks what an earlier one cancels, or corrects an earlier one."""
-        has_new = any(is_statement(one) and not list_withdrawn(one.messages) for one in self.requests)
-        return len(self.to_end) < len(self.requests) or (has_new and any(map(only_cancels, self.requests)))
-
 
 def read_next_request(change: Change) -> Draft:
     """Read a request of a version without drafts, where each one is answered by itself."""

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeAlias
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from canonical.contracts import WITH_BONDS, WITH_MARKETS
+from canonical.contracts import OLDEST_FOR_NEW_MESSAGES, takes_new_messages
 from canonical.message import Role
 from node.consortium.network.network_file import Institution, Network
 from node.core.keys.node_keys import PublicKeyInvalidError, parse_encryption_key, parse_signing_key
@@ -33,30 +33,17 @@ def network_faults(network: Network, before: Network | None = None) -> Iterator[
 
 
 def founding_faults(network: Network) -> Iterator[str]:
-    """Yield a new network's inconsistencies, including master data that its first contract cannot hold."""
+    """Yield the inconsistencies of a network as it is founded."""
     yield from network_faults(network)
     if network.added_nodes or any(member.owner for member in network.members):
         yield "members: a member adds its other nodes after the founding, with `yakujo network invite --own`"
-    if network.markets and network.first_contract not in WITH_MARKETS:
-        needed = min(WITH_MARKETS)
-        yield (
-            f'markets: {network.first_contract} does not support markets: write contract = "{needed}",'
-            " or leave them out"
-        )
-    if network.first_contract in WITH_BONDS:
-        return
-    remedy = f'write contract = "{min(WITH_BONDS)}", or leave them out'
-    for number, security in enumerate(network.securities):
-        if security.has_newer_fields:
-            yield (
-                f"securities.{number}: {network.first_contract} does not support kinds or English names:"
-                f" {remedy}"
-            )
-    for number, market in enumerate(network.markets):
-        if market.has_cycles_by_kind:
-            yield (
-                f"markets.{number}.cycles: {network.first_contract} does not support cycles by kind: {remedy}"
-            )
+
+
+def find_version_problem(contract: str) -> str | None:
+    """Return why no network may begin on a matching version, or go back to it; None if it may."""
+    if takes_new_messages(contract):
+        return None
+    return f"new messages need {OLDEST_FOR_NEW_MESSAGES} or later, not {contract.partition(':')[0]}"
 
 
 def _time_zone(network: Network) -> Iterator[str]:

@@ -1,20 +1,15 @@
 """The rules, deadlines and clock of a trade: its market's, or the network's if it has no market."""
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
 
-from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.facade import Feature, MarketRules, has_feature
 from canonical.market import Market, market_for
 from canonical.rules import Rules
 from canonical.rules.reading import TOKYO_OFFSET, read_rules
 from node.consortium.network.network_file import Network
-from node.consortium.network_state.proposals import ActRejectedError
 from node.consortium.network_state.state import NetworkState
-from node.consortium.network_state.vote_checks import check_feature, list_versions_with
-from node.core.rules.rule_cures import RoundingTolerance
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,33 +57,13 @@ def find_trade_rules(
 
 
 def read_for_currency(rules: Rules, network: Network, day: date, currency: str) -> Rules:
-    """Return rules as matching/6 reads them for a trade in a currency."""
+    """Return rules as matching reads them for a trade in a currency."""
     return read_rules(rules, currency, is_in_tokyo=has_tokyo_time(network, day))
 
 
 def has_tokyo_time(network: Network, day: date) -> bool:
     """Return whether the network's clock is at UTC+9 on a day."""
     return datetime.combine(day, time(12), ZoneInfo(network.time_zone)).utcoffset() == TOKYO_OFFSET
-
-
-def reads_by_currency(state: NetworkState) -> bool:
-    """Return whether the matching version that the network has chosen last reads rules by currency."""
-    return state.contracts.latest_name in WITH_AGREED_TRADE
-
-
-def can_sign_tolerances(state: NetworkState, tolerances: Iterable[RoundingTolerance]) -> bool:
-    """Return whether the chosen matching version, and every member's release, support some tolerances."""
-    return all(one.field != "fees" for one in tolerances) or can_tolerate_fees(state)
-
-
-def can_tolerate_fees(state: NetworkState) -> bool:
-    """Return whether firms can sign a tolerance on fees."""
-    versions = list_versions_with(Feature.FEE_TOLERANCE)
-    try:
-        check_feature("tolerances on fees", versions, state.contracts, state.installed, state.public)
-    except ActRejectedError:
-        return False
-    return True
 
 
 def list_trade_deadlines(

@@ -200,11 +200,6 @@ class RulesHistory:
         """List all relationships' versions that left the trades agreed before them as they were."""
         return [one for each in self._schedule.copy().values() for one in each if one.revised_on]
 
-    @property
-    def has_backdated(self) -> bool:
-        """Whether any version starts on or before the day on which it was agreed."""
-        return any(day and act.from_trade_date <= day for _, act, day in self.list_revisions())
-
     def count_known(self) -> int:
         """Count the agreements and decrypted documents. The count rises whenever rules become usable."""
         return len(self._documents) + sum(map(len, self._agreed.values()))

@@ -133,10 +133,9 @@ class NetworkState:
     @property
     def securities(self) -> SecurityDirectory:
         """The voted securities with `cross_reference`; another object after each change of either."""
-        known, is_open = self._securities, self.contracts.latest_name in WITH_AGREED_TRADE
-        current = (self.cross_reference.read_revision(), is_open)
-        if known is None or known.network is not self.now or (known.revision, known.is_open) != current:
-            known = self._securities = SecurityDirectory(self.now, self.cross_reference, is_open=is_open)
+        known, revision = self._securities, self.cross_reference.read_revision()
+        if known is None or known.network is not self.now or known.revision != revision:
+            known = self._securities = SecurityDirectory(self.now, self.cross_reference)
         return known
 
     def copy(self) -> "NetworkState":

@@ -51,12 +51,11 @@ class Candidate(NamedTuple):
 class SecurityDirectory:
     """The securities of one network and one revision of the cross-reference: see `NetworkState.securities`.
 
-    is_open: the matching version accepts any valid ISIN. Before that, the cross-reference only adds names and
-    codes to voted securities. A `day` is a trade date; by default the codes without an end count.
+    A `day` is a trade date; by default the codes without an end count.
     """
 
-    def __init__(self, network: Network, imported: CrossReference, *, is_open: bool) -> None:
-        self.network, self.imported, self.is_open = network, imported, is_open
+    def __init__(self, network: Network, imported: CrossReference) -> None:
+        self.network, self.imported = network, imported
         self.revision = imported.read_revision()
         self._get_record = lru_cache(_CACHED_MAX)(imported.get)
         self._list_records = lru_cache(_CACHED_MAX)(imported.list_by_code)
@@ -72,7 +71,7 @@ class SecurityDirectory:
 
     def accepts(self, isin: str) -> bool:
         """Return whether a text is an ISIN that may be traded."""
-        return isin in self.network.by_isin or (self.is_open and is_isin(isin))
+        return isin in self.network.by_isin or is_isin(isin)
 
     def get(self, isin: str, day: date = date.max) -> Security | None:
         """Return all that is known of a security; None if it is not listed."""
@@ -99,7 +98,7 @@ class SecurityDirectory:
     def find_imported_terms(self, isin: str) -> SecurityTerms | None:
         """Return the terms that travel with a trade, because the ledger has none."""
         voted, record = self.network.by_isin.get(isin), self._get_record(isin)
-        if not self.is_open or record is None or not record.kind or (voted and voted.kind):
+        if record is None or not record.kind or (voted and voted.kind):
             return None
         return _build_terms(isin, record.kind, record.coupon or None)
 
@@ -135,9 +134,8 @@ class SecurityDirectory:
         return {get_code_area(one.market) for one in self.list_codes(isin) if one.market} == {JAPAN}
 
     def build_instrument(self, isin: str, day: date) -> Instrument:
-        """Return a security as the ledger names it. Before matching/6, all nodes must add the same code."""
-        code = self.get_japan_code(isin, day) if self.is_open else self.get_voted_japan_code(isin)
-        return _build_instrument(isin, code)
+        """Return a security as the ledger names it."""
+        return _build_instrument(isin, self.get_japan_code(isin, day))
 
     def find_by_code(self, scheme: str, code: str, market: str | None = None, day: date = date.max) -> str:
         """Return the ISIN for a code of a `SecurityScheme`; else empty. A local code needs its market."""

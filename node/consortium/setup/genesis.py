@@ -14,8 +14,8 @@ from pydantic import ValidationError
 from adapters.file_errors import describe_read_error
 from adapters.toml_text import parse_toml
 from canonical.base import Canonical
-from canonical.contracts import NEWEST, SPEAKING_FIRST
-from node.consortium.network.faults import founding_faults
+from canonical.contracts import NEWEST
+from node.consortium.network.faults import find_version_problem, founding_faults
 from node.consortium.network.founding_signatures import (
     is_founding_signature,
     sign_network,
@@ -28,7 +28,6 @@ from node.consortium.setup.market_clocks import with_clocks
 from node.consortium.setup.node_folder import write_toml
 from node.core.keys.identity import InstitutionIdentity
 from node.core.keys.node_keys import format_signing_key
-from node.core.rules.needed_version import find_version_problem
 
 NEW_NETWORK_DEFAULTS: Mapping[str, Any] = {"contract": NEWEST, "route_tls": True}
 """Defaults for a new network's plan. Existing networks are not affected."""
@@ -47,7 +46,7 @@ def assemble_network(plan: Mapping[str, Any], cards: Iterable[MemberCard]) -> Ne
     ]
     members = [card.member.model_dump(exclude_none=True) for card in cards]
     made = {**NEW_NETWORK_DEFAULTS, **with_clocks(plan), "members": members, "institutions": institutions}
-    if made["contract"] in SPEAKING_FIRST and "relationships" in plan and not plan.get("shadow"):
+    if "relationships" in plan and not plan.get("shadow"):
         made["relationships"] = [_default_own_figures_first(one) for one in plan["relationships"]]
     try:
         network = Network.model_validate(made)
@@ -57,9 +56,8 @@ def assemble_network(plan: Mapping[str, Any], cards: Iterable[MemberCard]) -> Ne
         ) from error
     if fault := next(chain(founding_faults(network), unsigned_delegations(network)), None):
         raise SetupError(f"the plan and the member cards do not match: {fault}")
-    missing = (find_version_problem(one.rules, network.first_contract) for one in network.relationships)
-    if text := next(filter(None, missing), None):
-        raise SetupError(f"plan: {text}")
+    if text := find_version_problem(network.first_contract):
+        raise SetupError(f"plan: {text}: leave `contract` out, to begin on {NEWEST}")
     return network
 
 
@@ -110,6 +108,10 @@ class SignatureFile(Canonical):
 
 def sign_as_founder(network: Network, sp: str, key: Ed25519PrivateKey) -> SignatureFile:
     """Sign a network as the founder `sp`. Raises SetupError if it is no founder or has another key."""
+    if text := find_version_problem(network.first_contract):
+        raise SetupError(
+            f"{text}: assemble the network again with this release, from a plan without `contract`"
+        )
     founder = next((member for member in network.members if member.sp == sp), None)
     if founder is None:
         raise SetupError(

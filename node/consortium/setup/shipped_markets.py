@@ -8,7 +8,6 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict
 
 from canonical.calendar import Calendar
-from canonical.contracts import NEWEST, WITH_MARKETS
 from canonical.market import Cycle
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.market_clocks import are_tables
@@ -70,7 +69,7 @@ def with_shipped_markets(plan: Mapping[str, Any]) -> dict[str, Any]:
     """
     markets, calendars = plan.get("markets", ()), plan.get("calendars", ())
     is_valid = are_tables(markets) and are_tables(calendars)  # else validation reports it
-    if not is_valid or markets == [] or str(plan.get("contract", NEWEST)) not in WITH_MARKETS:
+    if not is_valid or markets == []:
         return dict(plan)
     files = [read_toml(path, SetupError) for path in toml_files(get_shipped_folder())]
     shipped = {one["name"]: one for file in files for one in file.get("calendars", ())}

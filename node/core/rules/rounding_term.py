@@ -33,7 +33,7 @@ def build_rounding_term(
 ) -> tuple[RoundingTolerance, ...]:
     """Return the term for some rules.
 
-    with_fees: the network can tolerate a difference in fees. seen: the roundings that the firms have had.
+    with_fees: the fees get a tolerance too. seen: the roundings that the firms have had.
     """
     charges = [one for one in seen if one.field in _PARTS]
     parts = [field for field in _PARTS if with_fees or field != "fees"]

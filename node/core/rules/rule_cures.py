@@ -15,7 +15,7 @@ from canonical.rules.reading import read_rules
 from canonical.rules.tolerance import Code, Holder, Tolerance
 
 ROUNDED_FIELDS: Final = ("gross", "commission", "consumption_tax", "fees", "accrued", "net")
-"""The amounts that may have a tolerance. That of the fees needs matching/8."""
+"""The amounts that may have a tolerance."""
 AGREEING_RULES: Final = ("confirm_by_acceptance", "confirm_by_calculation", "auto_affirm")
 TARIFF_RULES: Final = ("confirm_by_calculation", "auto_affirm")  # these need a signed tariff
 _AMOUNT_PLACES: Final = (("block", "gross"), *(("fund", field) for field in ROUNDED_FIELDS))
@@ -39,12 +39,10 @@ class RuleCure(NamedTuple):
     holds: Holder = Holder.BROKER
 
 
-def apply_cure(
-    rules: Rules, cure: RuleCure, *, is_in_tokyo: bool = True, by_currency: bool = True
-) -> Rules | None:
+def apply_cure(rules: Rules, cure: RuleCure, *, is_in_tokyo: bool = True) -> Rules | None:
     """Add a cure to some rules; None if it conflicts with them. Rules that have it come back equal.
 
-    is_in_tokyo: as in `read_rules`; True is the narrower reading. by_currency: False before matching/6.
+    is_in_tokyo: as in `read_rules`; True is the narrower reading.
     """
     tree = _dump(rules)
     # A fund's amounts add up to its net amount, so they all come from the side that the rules name already.
@@ -52,7 +50,7 @@ def apply_cure(
     for one in merge_tolerances(cure.tolerances):
         if not takes_limits(rules, one):
             return None  # the firms have chosen another way to compare it
-        read = read_rules(rules, one.currency, is_in_tokyo=is_in_tokyo) if by_currency else rules
+        read = read_rules(rules, one.currency, is_in_tokyo=is_in_tokyo)
         now = _get_tolerance(read, one.level, one.field).limits
         limits = {name: max(one.limit, now.get(name, one.limit)) for name in ("below", "above")}
         if limits == now:
@@ -61,7 +59,7 @@ def apply_cure(
         if level[one.field]["code"] == Code.EXCT:  # in all other currencies it stays exact
             level[one.field] = {"code": Code.MNMX, "below": "0", "above": "0", "holds": holds}
         listed = [*_list_others(level[one.field], one.currency), {"currency": one.currency, **texts}]
-        level[one.field] |= {"by_currency": listed} if by_currency else texts
+        level[one.field]["by_currency"] = listed
     if "confirm_by_calculation" in cure.agreeing:  # only one rule can confirm for the broker
         tree["agreeing"]["confirm_by_acceptance"] = False
     tree["agreeing"] |= dict.fromkeys(cure.agreeing, True)

@@ -135,8 +135,8 @@ def calculate_sample_trade(
 
     remainder: who gets a spread's remainder if the rules do not say. calendars: for the settlement date of a
     trade without its own calendar. markets: the trade settles by the conventions of its market.
-    securities: the network's master data. is_in_tokyo: of a network on matching/6, else None. Rules with a
-    `currency` need that version, and so are always read as it does. find_country: of its market.
+    securities: the network's master data. is_in_tokyo: of a network; without one, only rules with a
+    `currency` are read by currency. find_country: of its market.
     list_notes: about that market on the trade date.
     """
     known = {security.isin: security for security in securities}

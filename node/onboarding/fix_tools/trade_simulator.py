@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 from adapters.format import Fields, NativeMessage
 from canonical.answer import Answer, AnswerStatus, answers
 from canonical.base import Canonical
-from canonical.contracts import CONTRACTS
+from canonical.contracts import CONTRACTS, choose_trial_version
 from canonical.contracts.state import Entry
 from canonical.encoding import canonical_bytes
 from canonical.message import Message, Role
@@ -51,7 +51,7 @@ class TradeSimulator:
         self._deal = deal
         self._directory = MasterDataIndex(network)
         self._parser = MessageParser(self._directory)
-        self._contract = network.first_contract
+        self._contract = choose_trial_version(network.first_contract)
         sides = deal.party(Role.BROKER).lei, deal.party(Role.INVESTOR).lei
         self._rules = network.first_rules.get(sides, Rules())
         self._calendars, self._markets = network.calendars, network.markets

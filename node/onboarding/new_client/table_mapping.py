@@ -114,7 +114,7 @@ def try_table(raw: bytes, client: TableClient, parser: MessageParser) -> Mapping
     if client.settings.blotter:
         readings = _iter_blotter_rows(raw, client, parser)
     else:
-        readings = iter_trades(client.read_file(raw, parser.directory.state, parser.contract))
+        readings = iter_trades(client.read_file(raw, parser.directory.state))
     return _build_trial(readings, native, f"{client.settings.mappings}/{name}")
 
 
@@ -164,7 +164,7 @@ def iter_trades(messages: Iterable[NativeMessage]) -> Iterator[_Reading]:
 
 
 def _iter_blotter_rows(raw: bytes, client: TableClient, parser: MessageParser) -> Iterator[_Reading]:
-    file = client.open_file(raw, parser.directory.state, parser.contract)
+    file = client.open_file(raw, parser.directory.state)
     if not isinstance(file, LinkFile) or file.blotter is None or file.problems:
         yield NativeMessage("", {}, tuple(file.problems if isinstance(file, LinkFile) else file)), ()
         return

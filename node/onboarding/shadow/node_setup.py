@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
 from adapters.links.copies.settings import CopiesLinkSettings
+from canonical.contracts import choose_trial_version
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network, copy_network
 from node.consortium.securities.cross_reference import SECURITIES_FILE, copy_cross_reference
@@ -105,8 +106,7 @@ def _network(node: NodeSettings) -> Network:
             )
             for one in now.relationships
         )
-        chosen = [one.contract for one in network_state.contracts.all if one.contract]
-        contract = chosen[-1].partition(":")[0] if now.markets else now.contract  # the first may lack markets
+        contract = choose_trial_version(network_state.contracts.latest_name)
         return copy_network(now, relationships=relationships, contract=contract)
 
 

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
-from canonical.contracts import CONTRACTS
+from canonical.contracts import CONTRACTS, choose_trial_version
 from canonical.identifiers import FundAccount
 from canonical.message import Role
 from canonical.settlement.participants import is_among
@@ -171,7 +171,7 @@ class PlannedNode:
             network,
             institutions=tuple(firms.values()),
             relationships=tuple(map(self._build_relationship, self.counterparties)),
-            contract=self.current.contracts.latest_name,
+            contract=choose_trial_version(self.current.contracts.latest_name),
         )
 
     def _build_relationship(self, other: Institution) -> Relationship:

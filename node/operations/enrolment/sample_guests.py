@@ -78,7 +78,7 @@ def list_stated_parties(plan: PlannedNode, run: DryRun, settings: ClientSettings
 
 def _read(parser: MessageParser, client: Client, raw: bytes) -> Iterator[_Stated]:
     if isinstance(client, TableClient):
-        if isinstance(file := client.open_file(raw, parser.directory.state, parser.contract), LinkFile):
+        if isinstance(file := client.open_file(raw, parser.directory.state), LinkFile):
             yield from _read_table(file)
         return
     other = Role.INVESTOR if client.institution.role is Role.BROKER else Role.BROKER

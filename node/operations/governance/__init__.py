@@ -11,7 +11,7 @@ Reading a change of master data:
 Showing the consequences:
     differences, preview             show a change's effect before it is submitted
     removal                          warns before a vote removes the voter, or a server that the ledger needs
-    rule_readings, version_rollback  check a vote for another matching version
+    rule_readings                    warns of doubtful signed rules before a vote for a matching version
 
 Signing and submitting:
     signing_base                     gives a signer its next number and current data

@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from adapters.clock import current_time
 from adapters.errors import YakujoError
+from canonical.contracts import NEWEST
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import (
     ActivateContract,
@@ -32,6 +33,7 @@ from node.consortium.network.act_descriptions import (
     short_contract,
     shorten_description,
 )
+from node.consortium.network.faults import find_version_problem
 from node.consortium.network.network_file import Member
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.shared_day import read_shared_day
@@ -41,7 +43,6 @@ from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.base.output_model import OutputModel
 from node.core.keys.identity import verify_statement
 from node.core.ledger.entry import ActEntry, Entry, decode_entry
-from node.core.rules.needed_version import find_version_problem
 from node.core.store import outbox_table
 from node.core.store.connections import connect, make_durable
 from node.core.store.seal import seal_path
@@ -49,7 +50,6 @@ from node.core.store.store import STORE_FILE, StoreError, close_store, fetch_all
 from node.core.store.write_lock import WriteLock
 from node.operations.governance.admissions import find_admission_problem
 from node.operations.governance.documents import document_entries
-from node.operations.governance.version_rollback import find_rollback_problem
 from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.publishing.upgrade_state import is_pending
@@ -175,6 +175,8 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     if any(isinstance(act, DestroyDay) for act in acts):  # one clock must not end the day
         today = min(today, read_shared_day(view.connection, network_state, view.settings.sp))
     for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):
+        if isinstance(act, ActivateContract) and (text := find_version_problem(act.contract)):
+            raise ActSubmissionError(f"{text}: vote for {NEWEST} instead")
         _check_upgrade(view, act)
         try:
             network_state.apply(view.settings.sp, act, position, today)
@@ -183,8 +185,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
                 view.connection, network_state, str(error)
             )
             raise IneffectiveActError(f"this change would have no effect: {error}{remedy}") from error
-        _check_rules(network_state, act, position)
-        _check_consent(view, act)
+        _check_consent(act)
         if isinstance(act, SetCalendar):
             _check_no_queued_calendar(view, act)
 
@@ -200,18 +201,9 @@ def _check_upgrade(view: StoreReader, act: GovernanceAct) -> None:
         )
 
 
-def _check_rules(network_state: NetworkState, act: GovernanceAct, position: int) -> None:
-    chosen = network_state.contracts.at(position).contract
-    for relationship in act.relationships if isinstance(act, AdmitInstitution) else ():
-        if text := find_version_problem(relationship.rules, chosen):
-            raise IneffectiveActError(text)
-
-
-def _check_consent(view: StoreReader, act: GovernanceAct) -> None:
+def _check_consent(act: GovernanceAct) -> None:
     """Raise if a vote could bind firms to something that they have not agreed."""
     if isinstance(act, AdmitInstitution) and (text := find_admission_problem(act)):
-        raise ActSubmissionError(text)
-    if isinstance(act, ActivateContract) and (text := find_rollback_problem(view, act)):
         raise ActSubmissionError(text)
 
 

@@ -6,8 +6,7 @@ Only the nodes of the two sides can read such a document.
 import tomli_w
 
 from adapters.errors import YakujoError
-from canonical.contracts.facade import Feature
-from canonical.rules.versioned import list_matching7_settings, list_matching8_settings
+from canonical.contracts import NEWEST
 from node.consortium.encryption.document import PrivateDocument, encrypt_document
 from node.consortium.encryption.document_store import (
     has_document,
@@ -16,17 +15,15 @@ from node.consortium.encryption.document_store import (
     parse_rules_document,
 )
 from node.consortium.network.act import AgreeRules, DocumentAgreement, GovernanceAct
-from node.consortium.network_state.proposals import ActRejectedError
+from node.consortium.network.faults import find_version_problem
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.rules_history import matches_agreement
-from node.consortium.network_state.vote_checks import check_releases, list_versions_with
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.key_protection import load_key_protection
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import DocumentEntry
 from node.core.rules.document import RulesDocument
 from node.core.rules.lint import describe_rule_errors
-from node.core.rules.needed_version import find_version_problem
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -109,22 +106,14 @@ def read_proposed_document(
 def find_signing_problem(view: StoreReader, document: PrivateDocument) -> str | None:
     """Describe why rules may not be signed, or not under the current matching version; else None."""
     rules = parse_rules_document(document)
-    chosen = view.network_state.contracts.at(read_ledger_head(view.connection).size).contract
     if rules is None:
         return None
-    if text := describe_rule_errors(rules.rules) or find_version_problem(rules.rules, chosen):
-        return text
-    state = view.network_state
-    for find, feature in (
-        (list_matching8_settings, Feature.TAXED_FEES),
-        (list_matching7_settings, Feature.PART_TARIFFS),
-    ):
-        try:
-            if keys := find(rules.rules):  # a vote can pass while a member has an earlier release
-                check_releases(f"rules.{keys[0]}", list_versions_with(feature), state.installed, state.public)
-        except ActRejectedError as error:
-            return str(error)
-    return None
+    # An earlier version would ignore some settings, and so match by other rules than the firms have signed.
+    history = view.network_state.contracts
+    chosen = history.at(read_ledger_head(view.connection).size).contract or history.latest_name
+    if text := find_version_problem(chosen):
+        return f"{text}: sign rules once the members have voted for {NEWEST}"
+    return describe_rule_errors(rules.rules) or None
 
 
 def format_document(document: PrivateDocument) -> bytes:

@@ -46,7 +46,6 @@ from node.operations.governance.long_lists import FILE_MAX, ListAct, build_list_
 from node.operations.governance.master_lists import MasterList, read_fund_list, read_securities
 from node.operations.governance.merger import AS_STATED, Merger
 from node.operations.governance.statements import add_signature, build_document, build_statement, validate_act
-from node.pipeline.compatibility.known_fields import supports_bonds
 
 DAYS_TO_VOTE = 7
 _FUNDS = frozenset({"funds", "closed"})
@@ -93,9 +92,6 @@ def require_kinds(path: Path, acts: Iterable[MembersAct], state: NetworkState) -
 
     Nodes do not check this when they apply a vote, since older releases still propose such securities.
     """
-    # Before matching/5 a vote cannot carry a kind.
-    if not supports_bonds(state.contracts.latest_name):
-        return
     # A member may still support another's proposal, and rename a security that is listed already.
     proposed = {one.isin for one in _iter_securities(each.act for each in state.proposals.open)}
     new = (one for one in _iter_securities(acts) if one.isin not in proposed)

@@ -1,9 +1,8 @@
-"""Warns, before a vote for matching/6, of the signed rules whose reading deserves a look."""
+"""Warns, before a vote for a matching version, of the signed rules whose reading deserves a look."""
 
 from zoneinfo import ZoneInfo
 
 from adapters.clock import current_time
-from canonical.contracts import WITH_AGREED_TRADE
 from canonical.rules.reading import TOKYO_OFFSET
 from node.consortium.network_state.rules_history import LATEST
 from node.consortium.network_state.state import NetworkState
@@ -12,8 +11,6 @@ from node.core.rules.readings import list_doubtful_settings
 
 def list_reading_warnings(state: NetworkState, contract: str) -> list[str]:
     """List the doubtful settings of today's and later rules, in the relationships that this node can read."""
-    if contract.partition(":")[0] not in WITH_AGREED_TRADE:
-        return []
     network, lines = state.now, list[str]()
     now, names = (
         current_time(ZoneInfo(network.time_zone)),

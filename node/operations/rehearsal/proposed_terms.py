@@ -8,7 +8,6 @@ from collections.abc import Mapping, Set
 from typing import NamedTuple
 
 from canonical.rules import Rules
-from node.consortium.network_state.market_rules import can_sign_tolerances, can_tolerate_fees
 from node.core.rules.rounding_term import build_rounding_term
 from node.core.rules.rule_cures import TARIFF_RULES, RoundingTolerance, RuleCure, merge_tolerances, read_cure
 from node.core.rules.usual_tolerances import UsualTolerances, combine_tolerances, narrow_tolerances
@@ -56,7 +55,6 @@ def choose_terms(assumed: Assumptions, run: SampleRun, lei: str) -> TermsChoice:
     else:
         default = _list_default_tolerances(assumed, run, lei, cure, currencies)
         tolerances = combine_tolerances([*lists.values()], default, currencies)
-        tolerances = tuple(one for one in tolerances if can_sign_tolerances(plan.current, [one]))
     cure = cure._replace(tolerances=tolerances, holds=next(iter(holders), cure.holds))
     return TermsChoice(cure, _describe_basis(assumed, lists, is_received=received is not None))
 
@@ -74,7 +72,7 @@ def _find_cure(assumed: Assumptions, run: SampleRun, lei: str) -> RuleCure:
     """Return all that Today would offer for a relationship's samples."""
     rules, trades = assumed.get_planned_rules(lei), run.trades.get(lei, ())
     rounded = (one.result for one in trades if one.result and TouchCause.ROUNDING in one.causes)
-    cure = find_rounding_cure(assumed.plan.current, rules, rounded) or RuleCure()
+    cure = find_rounding_cure(rules, rounded) or RuleCure()
     steps = (run.steps.get((lei, cause)) for cause in (TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED))
     agreeing = [name for one in steps if one for name in one.agreeing]
     has_tariff = rules.commission is not None
@@ -98,8 +96,7 @@ def _list_default_tolerances(
             tolerances += build_price_term(trade.result, trade.currency, rules)
     # Two calculations, by both firms or by one and the tariff, will round apart one day.
     if (run.may_state_amounts(lei) or rules.commission is not None) and lei in assumed.plan.firms:
-        with_fees = can_tolerate_fees(assumed.plan.current)
-        tolerances += build_rounding_term(rules, currencies, with_fees=with_fees, seen=seen.tolerances)
+        tolerances += build_rounding_term(rules, currencies, with_fees=True, seen=seen.tolerances)
     return merge_tolerances(tolerances)
 
 

@@ -116,8 +116,6 @@ def _plain(value: str) -> str:
 
 
 def _list_warnings(reader: SecurityListReader, known: SecurityDirectory) -> Iterator[str]:
-    if not known.is_open:
-        yield "until the network uses matching/6, a security and its kind still need a vote"
     for cause, lines in reader.notes.items():
         more = f" and {len(lines) - 1:,} more" if len(lines) > 1 else ""
         yield f"line {lines[0]}{more}: {cause}"

@@ -131,7 +131,7 @@ class NativeTrade:
         if not mapped.messages:
             text = "a status or a partial fill, which states no completed trade"
             return ParsedInput(notes=(TranslationNote("unread", text),))
-        messages = annotate_settlement(mapping, parts, mapped.messages, _is_firm, keeps_details=True)
+        messages = annotate_settlement(mapping, parts, mapped.messages, _is_firm)
         messages = read_carried_fields(mapping, parts, messages)
         messages = tuple(read_capacities(mapping.format, parts, message) for message in messages)
         messages = note_as_stated(self._index, mapping.format, parts, mapped, messages)

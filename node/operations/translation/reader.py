@@ -115,7 +115,7 @@ def _read_canonical(raw: bytes, sender: Role | None) -> ParsedInput:
     if decoded.problems:
         return ParsedInput(problems=decoded.problems)
     # A submission may leave out its sender's own firm.
-    derive = DefaultsFiller(_build_index(), is_itemised=True).derive_omitted
+    derive = DefaultsFiller(_build_index()).derive_omitted
     attempts = [parse_submission(str(decoded.fields[TEXT]), role.value, UNNAMED, derive) for role in Role]
     messages, problems, _ = min(attempts, key=lambda attempt: len(attempt[1]))
     if problems:

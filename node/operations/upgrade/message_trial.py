@@ -13,7 +13,6 @@ from adapters.mapping.multipart import is_head
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, raw_table
-from node.core.store.archive_table import count_entries
 from node.core.store.connections import fetch_all
 from node.core.store.part_table import HeldPart, PartGroup
 from node.core.store.raw_table import StoredArrival
@@ -40,7 +39,6 @@ from node.pipeline.settlement.records import find_instruction
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 _RECORDS: Final = "SELECT source, fate, echo FROM submission WHERE raw = ?"
-_POSITION: Final = "SELECT MIN(position) FROM submission JOIN said USING (source) WHERE raw = ?"
 _PARTS: Final = """SELECT COUNT(*) FROM submission
     WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ? AND client = ?"""
 
@@ -67,17 +65,14 @@ class MessageTrial:
         parts: GatheredParts,
     ) -> None:
         self._connection, self._state, self._clients, self._report = connection, state, clients, report
-        self._contract: str | None = None
-        self._parser = MessageParser(MasterDataIndex(state), contract=lambda: self._contract)
+        self._parser = MessageParser(MasterDataIndex(state))
         self._parts, self._comparison = parts, MessageComparison(connection)
 
     def try_arrival(self, number: int) -> None:
-        """Read an arrival at its own time and matching version, so that neither makes a difference."""
+        """Read an arrival at its own time, so that the clock makes no difference."""
         name, received = raw_table.read_sender(self._connection, number)
         if name not in self._clients:
             return
-        [(position,)] = fetch_all(self._connection, _POSITION, number)
-        self._contract = self._state.contracts.at(position or count_entries(self._connection)).contract
         digest = raw_table.read_column(self._connection, number, "digest")
         content = raw_table.read_column(self._connection, number, "bytes")
         with use_clock(replace(SYSTEM_CLOCK, microseconds=lambda: received)):

@@ -32,7 +32,7 @@ from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.stated_objections import STATED_MESSAGES
 from node.pipeline.clients.table_client import TableClient
-from node.pipeline.compatibility.known_fields import without_as_stated
+from node.pipeline.terms.as_stated import without_as_stated
 
 
 def build_client(settings: ClientSettings, network: Network, provider_bic: str | None) -> Client:

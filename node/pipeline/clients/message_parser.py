@@ -19,7 +19,6 @@ from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.mapping.unread_content import UnreadRecords
 from adapters.sections import unpack_section
 from adapters.statement import StatementLine
-from canonical.contracts import NEWEST
 from canonical.journal.stances import read_objections
 from canonical.message import Message, Role
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
@@ -60,23 +59,16 @@ from node.pipeline.clients.statement_lines import StatementItem, echo_answer, pa
 from node.pipeline.clients.stored_upload import digest_upload_source
 from node.pipeline.clients.table_client import LeftOutRows, TableClient, digest_source, select_continued
 from node.pipeline.clients.trust_bank import apply_sender_role
-from node.pipeline.compatibility.known_fields import (
-    cancels_one_fund,
-    fit_to_version,
-    is_known_to_all,
-    supports_bonds,
-    supports_itemised,
-)
 from node.pipeline.history.trade_outline import echo_outlines
 from node.pipeline.publishing.outbox import serialize_submission
 from node.pipeline.tables.answered_file import read_answers
+from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.as_stated import note_as_stated
 from node.pipeline.terms.bonds import WAS_PERCENT
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.defaults import DefaultsFiller
 from node.pipeline.terms.further_parties import FurtherParties
 from node.pipeline.terms.minor_units import with_minor_unit_advice
-from node.pipeline.terms.order_formats import find_priced_formats
 from node.pipeline.terms.security_kind import KIND, detect_security_kind, mark_units
 from node.pipeline.terms.self_check import check_consistency
 from node.pipeline.terms.tax_lots import sum_tax_lots
@@ -86,12 +78,6 @@ from node.pipeline.terms.trade_rules import select_trade_rules
 _NO_DELEGATION = (
     "this service provider does not act for you: send it through another one that does, or have your "
     "delegation put on the ledger and send it again"
-)
-_WHOLE_ALONE = Problem(
-    field="account",
-    rule=Rule.UNSUPPORTED,
-    text="this network's matching version cancels only whole messages: one fund needs matching/3 or later",
-    path="account",
 )
 _FOR_INFORMATION = "a copy for information: it is recorded, and changes nothing"
 _FILL = "one fill of an order: it is recorded, and the block trade is reported once the order is complete"
@@ -177,18 +163,15 @@ class CheckedMessage:
 
 
 def make_parser_factory(
-    state: NetworkState, speaks_for: Callable[[str], bool], contract: Callable[[], str | None]
+    state: NetworkState, speaks_for: Callable[[str], bool]
 ) -> Callable[[], "MessageParser"]:
-    """Return a function that gives a parser for the current master data, rebuilt when that changes.
-
-    contract: gives the matching version for the next entry, or None if matching is stopped.
-    """
+    """Return a function that gives a parser for the current master data, rebuilt when that changes."""
     made: dict[str, tuple[SecurityDirectory, MessageParser]] = {}
 
     def current() -> MessageParser:
         now = state.securities  # renewed by each import, and with the network
         if "now" not in made or made["now"][0] is not now:
-            made["now"] = now, MessageParser(MasterDataIndex(state), speaks_for, contract)
+            made["now"] = now, MessageParser(MasterDataIndex(state), speaks_for)
         return made["now"][1]
 
     return current
@@ -197,35 +180,19 @@ def make_parser_factory(
 class MessageParser:
     """Parses and validates clients' raw messages.
 
-    speaks_for: whether this provider now acts for an institution, by LEI. contract: gives the network's
-    matching version, which determines the fields that its nodes know.
+    speaks_for: whether this provider now acts for an institution, by LEI.
     """
 
     def __init__(
-        self,
-        directory: MasterDataIndex,
-        speaks_for: Callable[[str], bool] = lambda _: True,
-        contract: Callable[[], str | None] = lambda: NEWEST,
+        self, directory: MasterDataIndex, speaks_for: Callable[[str], bool] = lambda _: True
     ) -> None:
         self._directory = directory
-        self._contract = contract
         self.speaks_for = speaks_for
-        self.find_priced_formats = partial(find_priced_formats, directory)
 
     @property
     def directory(self) -> MasterDataIndex:
         """The reference data by which codes are resolved."""
         return self._directory
-
-    @property
-    def contract(self) -> str | None:
-        """The network's matching version."""
-        return self._contract()
-
-    @property
-    def all_fields_known(self) -> bool:
-        """Whether every node of the network knows all fields of the layout."""
-        return is_known_to_all(self._contract())
 
     @property
     def rules_history(self) -> RulesHistory:
@@ -328,7 +295,7 @@ class MessageParser:
     def _price_unit(self, mapping: MappingFile, head: NativeMessage, mapped: MappingResult) -> str:
         """Return the unit of a message's prices, for its answers; empty if it is the canonical one."""
         if WAS_PERCENT in mapped.document:
-            return PERCENT if supports_bonds(self._contract()) else ""
+            return PERCENT
         return stated_minor_unit(mapping, head.fields)
 
     def check(
@@ -379,12 +346,12 @@ class MessageParser:
         index = self._directory.for_firm(client.institution.lei)
         read = partial(client.read, name, parts, head=head, guests=index.guest_codes)
         if mapping is None:
-            filler = DefaultsFiller(index, is_itemised=supports_itemised(self._contract()))
+            filler = DefaultsFiller(index)
             mapped = read(given, filler.derive_omitted) if client.format.unmapped else read(given)
         else:
-            mapped = read_trade(index, mapping, parts, given, read, contract=self._contract())
+            mapped = read_trade(index, mapping, parts, given, read)
             if (later := index.for_firm(client.institution.lei, mapped.trade_date)) is not index:
-                mapped = read_trade(later, mapping, parts, given, read, contract=self._contract())
+                mapped = read_trade(later, mapping, parts, given, read)
         locate = partial(client.locate_problems, name, parts, given)
         return check_consistency(mapping, parts, mapped, locate)
 
@@ -410,18 +377,15 @@ class MessageParser:
             return (), every[:PROBLEMS_PER_MESSAGE_MAX]
         messages, problems = self._resolved(mapped, client.institution.lei)
         if not problems:
-            mapping, keeps = find_mapping(client, name), self.all_fields_known
-            messages = annotate_settlement(mapping, parts, messages, self._is_firm, keeps_details=keeps)
+            mapping = find_mapping(client, name)
+            messages = annotate_settlement(mapping, parts, messages, self._is_firm)
             messages = read_carried_fields(mapping, parts, messages)
             kind = client.settings.format.kind
             messages = tuple(read_capacities(kind, parts, one) for one in messages)
             index = self._directory.for_firm(client.institution.lei, mapped.trade_date)
             messages = note_as_stated(index, kind, parts, mapped, messages)
         if not problems:
-            messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)
-            if not self.all_fields_known and any(map(cancels_one_fund, messages)):
-                problems = (*problems, _WHOLE_ALONE)
-        problems = problems or fit_to_version(messages, self._contract(), self.find_priced_formats).problems
+            messages, problems = apply_sender_role(client, messages)
         problems = problems or tuple(check_own_parties(messages, client.institution))
         problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
@@ -460,9 +424,7 @@ class MessageParser:
         if not self.speaks_for(client.institution.lei):
             problem = Problem(field="message", rule=Rule.NOT_ALLOWED, text=_NO_DELEGATION)
             return build_rejection(client, name, mapped, source, echo, (problem,))
-        messages, problems = fit_to_version(messages, self._contract(), self.find_priced_formats)
-        if problems:  # the version has changed since the message was checked
-            return build_rejection(client, name, mapped, source, echo, problems)
+        messages = tuple(map(number_agents, messages))
         submission = Submission(sender=client.institution.lei, source=source, messages=messages)
         ready = ParsedSubmission(name, source, echo, submission, *serialize_submission(submission))
         if too_large := ready.check_size():
@@ -574,7 +536,7 @@ def decode_with_sources(
     section, _ = unpack_section(raw)
     digest = digest_upload_source(raw) or digest
     if parser is not None and isinstance(client, TableClient):
-        decoded = client.read_file(raw, parser.directory.state, parser.contract, digest)
+        decoded = client.read_file(raw, parser.directory.state, digest)
     else:
         decoded = client.decode(raw)
     if isinstance(client, TableClient) and (head := read_answers(raw)).original:

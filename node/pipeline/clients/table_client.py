@@ -23,7 +23,6 @@ from adapters.formats.delimited.table import Table
 from adapters.mapping.mapping import LEFT, Completer, MappingResult
 from adapters.messages import CodedText, code_of
 from adapters.sections import FileSurvey
-from canonical.contracts import NEWEST
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, shortened
 from canonical.settlement.quantity_type import KindStatement
 from canonical.submission import Submission
@@ -42,7 +41,7 @@ from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange
 from node.pipeline.tables.keyed_rows import KEYED_ROWS, pack_citing_row, pack_rows
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
-from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.meanings import REFERENCE
 from node.pipeline.tables.other_rows import list_possible_targets
 from node.pipeline.tables.reader import read_table
@@ -73,14 +72,14 @@ class TableClient(Client):
         return sha256(json.dumps(names).encode()).hexdigest()[:16]
 
     def open_file(
-        self, stored: bytes, state: NetworkState | Network, contract: str | None, day: date | None = None
+        self, stored: bytes, state: NetworkState | Network, day: date | None = None
     ) -> LinkFile | list[Problem]:
         """Read a file's table with the mapping and its stored answers, or say why it has none.
 
         A day without trades has no problem either. day: of its arrival, if that is not today.
         """
         head, raw = split_answers(stored)
-        known = build_lookup(state, self.institution.lei, contract, codes=self.settings.counterparties)
+        known = MasterDataLookup(state, self.institution.lei, codes=self.settings.counterparties)
         rule, today = add_answers(self.source.rule, head.answers), day or current_time(self._zone).date()
         table = read_table(raw, known, LINK_ROWS_MAX, replace(self.source, rule=rule))
         if not isinstance(table, Table):
@@ -103,16 +102,16 @@ class TableClient(Client):
     @override
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Split a file into trades without the node's present master data, as reports do."""
-        return self.read_file(raw, self._network, NEWEST)
+        return self.read_file(raw, self._network)
 
     def read_file(
-        self, raw: bytes, state: NetworkState | Network, contract: str | None, digest: str = ""
+        self, raw: bytes, state: NetworkState | Network, digest: str = ""
     ) -> tuple[NativeMessage, ...]:
         """Read a file's trades. Faulty rows without a number or key get one rejection together.
 
         digest: the file's, by which a rebooking finds the answer to its cancellation.
         """
-        return self.split_file(self.open_file(raw, state, contract), self._native, digest)
+        return self.split_file(self.open_file(raw, state), self._native, digest)
 
     @classmethod
     def split_file(

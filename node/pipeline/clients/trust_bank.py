@@ -32,23 +32,17 @@ _REFERENCE_CHARACTERS_MAX = 64
 _ITS_OWN = "only a trust bank's connection can send this: affirm with kind affirmation"
 _AFFIRMS = "a trust bank can only affirm or reject the broker's figures"
 _OF_OTHERS = "no message with this reference covers only your funds: use the reference in your copy"
-_UNKNOWN = "this network's matching version does not support affirmation by a trust bank: it needs matching/3"
 
 
 def apply_sender_role(
-    client: Client, messages: Sequence[Message], *, is_known: bool
+    client: Client, messages: Sequence[Message]
 ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-    """Convert a trust bank's affirmations to their own kind, and reject messages outside a role.
-
-    is_known: every node supports trust bank affirmations.
-    """
+    """Convert a trust bank's affirmations to their own kind, and reject messages outside a role."""
     if not client.settings.drop_copy:
         foreign = any(isinstance(message, TrustBankAffirmation) for message in messages)
         return tuple(messages), ((_problem(Rule.NOT_ALLOWED, _ITS_OWN),) if foreign else ())
     if not all(isinstance(message, Affirmation) for message in messages):
         return (), (_problem(Rule.NOT_ALLOWED, _AFFIRMS),)
-    if not is_known:
-        return (), (_problem(Rule.UNSUPPORTED, _UNKNOWN),)
     return tuple(_with_mark(client, message) for message in messages), ()
 
 

@@ -18,11 +18,6 @@ from canonical.rules.versions import RulesOn
 from canonical.submission import ReadSubmission, Submission, read_submission
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.compatibility.known_fields import (
-    has_unsupported_fields,
-    is_known_to_all,
-    needs_newer_release,
-)
 from node.pipeline.contracts.attestation import (
     SerializedDecision,
     decision_digest,
@@ -33,6 +28,7 @@ from node.pipeline.contracts.attestation import (
 from node.pipeline.contracts.colliding_ids import list_new_ids
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, apply_judgement
 from node.pipeline.contracts.records import MatchStateCache, recall_archived, serialize_attested
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 
@@ -136,9 +132,7 @@ class SubmissionMatcher:
         if read is None:
             return _NO_SUBMISSION
         submission, secret, contract = read.submission, opened.secret, opened.contract.id
-        if (not is_known_to_all(contract) and any(map(needs_newer_release, submission.messages))) or any(
-            has_unsupported_fields(message, contract) for message in submission.messages
-        ):
+        if any(has_unsupported_fields(message, contract) for message in submission.messages):
             return _NO_SUBMISSION  # as on earlier releases that run this matching version
         delegation = self._network_state.delegation(submission.sender, opened.sp, opened.position)
         if delegation is None or not delegation.is_valid_on(secret.day):

@@ -291,7 +291,7 @@ class MessageIntake:
             return False
         parser, now = self._parser(), epoch_microseconds()  # new securities or acts give a new parser
         period = now // (RECHECK_SECONDS * 1_000_000)
-        revision = (parser, parser.contract, self._store.read(read_revision), period)
+        revision = (parser, self._store.read(read_revision), period)
         states = {
             raw: (revision, client, deadline <= now)
             for raw, name, lei, deadline in arrivals

@@ -19,7 +19,6 @@ from canonical.problems import Problem
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, reject_valid_message
-from node.pipeline.compatibility.known_fields import fit_to_version
 from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.message_state import read_local_echoes
 from node.pipeline.history.references import resolve
@@ -48,6 +47,7 @@ from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import AMEND, CANCEL
 from node.pipeline.tables.verdicts import Mark
+from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.upload_defaults import generate_reference
 
 _ALIAS: Final = "alias of"
@@ -76,7 +76,7 @@ def apply_keyed_rows(
     cancelled = _take_block_cancellation(connection, client, ready, group)
     changes = _KeyedChanges(connection, client, ready, group, record)
     try:
-        blocks = [*cancelled, *changes.rebuild(parser)]
+        blocks = [*cancelled, *changes.rebuild()]
     except BlockError as error:
         changes.note_early_cancellations()
         return process(changes.reject(error))
@@ -110,10 +110,8 @@ def _resolve_part(parser: MessageParser, sender: str, part: Messages) -> tuple[M
     """Give a group's other messages their ledger form, as the parser has done for the submission."""
     day = terms.trade_date if (terms := getattr(part[0], "terms", None)) else None
     resolved = [parser.directory.for_firm(sender, day).resolve(one, None, sender) for one in part]
-    messages, unfit = fit_to_version(
-        tuple(one for one, _ in resolved), parser.contract, parser.find_priced_formats
-    )
-    return messages, [problem for _, found in resolved for problem in found] or unfit
+    messages = tuple(number_agents(one) for one, _ in resolved)
+    return messages, [problem for _, found in resolved for problem in found]
 
 
 def _take_block_cancellation(
@@ -195,7 +193,7 @@ class _KeyedChanges:
                 self._aliases[row.own_key] = key
         return has_changed
 
-    def rebuild(self, parser: MessageParser) -> list[ParsedSubmission]:
+    def rebuild(self) -> list[ParsedSubmission]:
         """Return the blocks that change, old ones first. Raises BlockError."""
         if not all(one.has_keys for one in self._blocks):
             return [self._state_whole_trade()]
@@ -206,7 +204,7 @@ class _KeyedChanges:
             self._histories[key] = self._open_history(key)
         for key, history in self._histories.items():
             history.apply(self._rows[key])
-        found = [self._build(*one, parser) for one in self._iter_changed_blocks()]
+        found = [self._build(*one) for one in self._iter_changed_blocks()]
         if not found and any(self._is_unordered(key) for key in self._rows):
             raise BlockError("cancels_unclear")
         # The last block has the group's own source: if a crash loses any, the group is applied again.
@@ -339,9 +337,7 @@ class _KeyedChanges:
         if rows and last and last.block_quantity not in (None, quantity):
             raise BlockError("funds_differ", last.line, stated=last.block_quantity, sum=quantity)
 
-    def _build(
-        self, block: SentBlock | None, rows: Sequence[BlockRow], parser: MessageParser
-    ) -> ParsedSubmission:
+    def _build(self, block: SentBlock | None, rows: Sequence[BlockRow]) -> ParsedSubmission:
         """Return a block as the statement or the cancellation of a whole trade."""
         first, echo = self._first, dict(self._echo)
         name = block.number if block else self._name_block(rows)
@@ -350,9 +346,6 @@ class _KeyedChanges:
         )
         if rows:
             messages, fills = build_block(rows, name)
-            messages, problems = fit_to_version(messages, parser.contract, parser.find_priced_formats)
-            if problems:  # the rows may only fit one by one
-                raise BlockError("", problem=problems[0])
             echo |= {FILLS: FILLS_JSON.dump_json(fills, exclude_none=True).decode()} if fills else {}
         trade, action = self._sent.read(messages), NEW if block is None else AMEND if rows else CANCEL
         echo[IDENTITY] = RowIdentity(

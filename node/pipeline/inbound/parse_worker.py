@@ -50,13 +50,12 @@ class ReceivedBytes(NamedTuple):
 
 
 class ParseRequest(NamedTuple):
-    """Raw messages for the parser process. contract: matching version. served: clients, if changed.
+    """Raw messages for the parser process. served: clients, if changed.
 
     rules: the signed rules documents that the process has not got yet, by id. The store has them encrypted.
     """
 
     sent: Sequence[ReceivedBytes]
-    contract: str | None
     served: ServedSettings | None
     rules: Mapping[str, RulesDocument]
 
@@ -73,18 +72,14 @@ class ParseWorker:
         self._network_state.cross_reference = open_cross_reference(setup.store.parent)
         self._learned = -1
         self._clients: dict[str, Client] = {}
-        self._contract: str | None = None
         self._parser = make_parser_factory(
-            self._network_state,
-            lambda lei: lei in self._network_state.served_by(setup.sp),
-            lambda: self._contract,
+            self._network_state, lambda lei: lei in self._network_state.served_by(setup.sp)
         )
 
     def read(self, asked: ParseRequest) -> list[ParsedItems | None]:
         """Parse each raw message; None for those that the main process must parse itself."""
         self._learned = replay_acts(self._network_state, self._connection, self._learned)
         refresh_rows(self._connection, self._network_state.fund_rows)
-        self._contract = asked.contract
         for name, document in asked.rules.items():
             self._network_state.agreed.add_document(name, document)
         if asked.served is not None:

@@ -36,7 +36,5 @@ class ParseWorkerProxy:
         self._reader_state = reader_state
         rules = self._parser().rules_history.known(but=self._sent_rules)
         self._sent_rules.update(rules)
-        found: list[ParsedItems | None] | None = await self._reader.ask(
-            ParseRequest(batch, self._parser().contract, news, rules)
-        )
+        found: list[ParsedItems | None] | None = await self._reader.ask(ParseRequest(batch, news, rules))
         return found or [None] * len(batch)

@@ -57,7 +57,6 @@ from node.pipeline.inbound.part_replies import assign_problems, build_status_rep
 from node.pipeline.inbound.single_funds import (
     are_separate,
     changes_some_funds,
-    check_block_name,
     locate_replacement,
     release_parts,
     stands_alone,
@@ -166,7 +165,7 @@ class PartAssembler:
                 return
             found.append(one)
         if found and (not part_table.is_complete(connection, group) or are_separate(connection, found)):
-            yield from release_parts(connection, client, group, found, self._parser().contract)
+            yield from release_parts(connection, client, group, found)
 
     def _release_correction(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
@@ -178,8 +177,8 @@ class PartAssembler:
             return
         items = (next(self._items_alone(client, part), None) for part in parts)
         found = [one for one in items if isinstance(one, ParsedSubmission)]
-        if len(found) == len(held) and changes_some_funds(connection, client, found, self._parser().contract):
-            yield from release_parts(connection, client, group, found, self._parser().contract)
+        if len(found) == len(held) and changes_some_funds(connection, client, found):
+            yield from release_parts(connection, client, group, found)
 
     def release_named(
         self, connection: sqlite3.Connection, client: Client, ready: ParsedSubmission
@@ -195,16 +194,8 @@ class PartAssembler:
         self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: UnresolvedMessage
     ) -> list[PartOutcome]:
         """Process a part that waits for no others."""
-        alone, contract = self._items_alone(client, item), self._parser().contract
-        if (problem := check_block_name(client, item, contract)) is not None:
-            checked = self.read_alone(client, item)
-            return [
-                PartOutcome(
-                    raw, number, reject_part(client, item, checked.mapped, (problem, *checked.problems))
-                )
-            ]
-        found = (without_own_block(client, item, one, contract) for one in alone)
-        return [PartOutcome(raw, number, with_total(connection, client, one, contract)) for one in found]
+        found = (without_own_block(client, item, one) for one in self._items_alone(client, item))
+        return [PartOutcome(raw, number, with_total(connection, client, one)) for one in found]
 
     def review(
         self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]

@@ -3,12 +3,8 @@
 import sqlite3
 from collections.abc import Iterator, Sequence
 
-from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
-from adapters.messages import CodedText
-from canonical.contracts.facade import Feature, has_feature
-from canonical.message import Confirmation, Message, Role
-from canonical.problems import Problem, Rule
+from canonical.message import Confirmation, Message
 from canonical.release.comparison import compare_terms
 from node.core.store.part_table import PartGroup, PartPosition, drop, list_held
 from node.pipeline.clients.client import Client
@@ -58,14 +54,14 @@ def stands_alone(connection: sqlite3.Connection, client: Client, part: ParsedSub
 
 
 def changes_some_funds(
-    connection: sqlite3.Connection, client: Client, parts: Sequence[ParsedSubmission], contract: str | None
+    connection: sqlite3.Connection, client: Client, parts: Sequence[ParsedSubmission]
 ) -> bool:
     """Return whether a complete set replaces messages about single funds, and not simply one earlier set.
 
     In SWIFT, field 99B counts the messages of a correction, not the funds of the block. So a fund that the
     set leaves out stays.
     """
-    if not has_feature(contract, Feature.LINES) or not client.sends_funds_alone(parts[0].name):
+    if not client.sends_funds_alone(parts[0].name):
         return False
     parts = [retarget_assembled(connection, client, one) for one in parts]
     replaced = {old.reference: old for one in parts if (old := _find_replaced(connection, one))}
@@ -87,50 +83,21 @@ def are_separate(connection: sqlite3.Connection, parts: Sequence[ParsedSubmissio
 
 
 def release_parts(
-    connection: sqlite3.Connection,
-    client: Client,
-    group: PartGroup,
-    found: Sequence[ParsedSubmission],
-    contract: str | None,
+    connection: sqlite3.Connection, client: Client, group: PartGroup, found: Sequence[ParsedSubmission]
 ) -> Iterator[PartOutcome]:
     """Submit all held parts in the order of their arrival. found: each of them, parsed alone."""
     held = list_held(connection, group)
     drop(connection, group, [part.number for part in held])
     for part, one in sorted(zip(held, found, strict=True), key=lambda pair: pair[0].raw):
-        yield PartOutcome(part.raw, part.item, with_total(connection, client, one, contract))
+        yield PartOutcome(part.raw, part.item, with_total(connection, client, one))
 
 
-def check_block_name(client: Client, item: UnresolvedMessage, contract: str | None) -> Problem | None:
-    """Return a problem if a setr.027 needs a block's name, because the matching cannot pair it by its lines.
-
-    An asset manager's message needs one only if it is counted, and none does if its mapping reads no name.
-    """
-    mapping = client.mapping(item.name)
-    if (
-        (rule := mapping.parts) is None
-        or has_feature(contract, Feature.LINES)
-        or not _lacks_name(client, item)
-    ):
-        return None
-    is_one_of_several = client.institution.role is Role.BROKER or text_at(item.decoded, rule.total)
-    if not is_one_of_several or not any(
-        rule.key in one.at and one.to[0].startswith("links") for one in mapping.field
-    ):
-        return None
-    text = CodedText("version_unnamed_block", needed="matching/8")
-    return build_problem(field=rule.key, rule=Rule.REQUIRED, text=text)
-
-
-def without_own_block(client: Client, part: UnresolvedMessage, item: Item, contract: str | None) -> Item:
+def without_own_block(client: Client, part: UnresolvedMessage, item: Item) -> Item:
     """Let a broker's setr.027 that names no block confirm only its fund, as a FIX AK does.
 
     Its quantity is that of the fund. As a block, it would differ from the allocation until the last fund.
     """
-    if not (
-        isinstance(item, ParsedSubmission)
-        and has_feature(contract, Feature.LINES)
-        and _lacks_name(client, part)
-    ):
+    if not (isinstance(item, ParsedSubmission) and _lacks_name(client, part)):
         return item
     last = item.submission.messages[-1]
     if not isinstance(last, Confirmation) or len(last.funds) != 1:
@@ -145,11 +112,11 @@ def _lacks_name(client: Client, item: UnresolvedMessage) -> bool:
     return is_setr and mapping.parts is not None and not text_at(item.decoded, mapping.parts.key)
 
 
-def with_total(connection: sqlite3.Connection, client: Client, item: Item, contract: str | None) -> Item:
+def with_total(connection: sqlite3.Connection, client: Client, item: Item) -> Item:
     """Give an uncounted part the block total of the funds received so far, if it needs one."""
     if isinstance(item, ParsedSubmission) and (rule := client.mapping(item.name).parts) and rule.head_lacks:
-        summed = with_summed_block(connection, item.submission, contract)
-        return item.saying(without_needless_total(connection, summed, contract))
+        summed = with_summed_block(connection, item.submission)
+        return item.saying(without_needless_total(connection, summed))
     return item
 
 

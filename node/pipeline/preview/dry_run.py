@@ -322,8 +322,7 @@ class DryRun:
         ]
 
     def _build_parser(self) -> MessageParser:
-        served, contract = self._state.served_by(self._sp), self._contract.id if self._contract else None
-        return MessageParser(MasterDataIndex(self._state), served.__contains__, lambda: contract)
+        return MessageParser(MasterDataIndex(self._state), self._state.served_by(self._sp).__contains__)
 
     def _parse(self, arrival: StoredArrival) -> list[ReadItem]:
         items = list[ReadItem]()

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from pydantic_core import from_json
 
 from canonical.agreed.record import AgreedFund as RecordedFund
+from canonical.contracts import WITHOUT_SETTLEMENT_DETAILS
 from canonical.contracts.facade import account_key
 from canonical.identifiers import Party
 from canonical.message import Role
@@ -21,7 +22,6 @@ from canonical.settlement.quantity_type import KindEvidence
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, instruction_table, outcome_table
-from node.pipeline.compatibility.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.generations import find_uti_scope
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -142,7 +142,7 @@ class FactLoader:
         facts = FundFacts(
             enrich_instruction(connection, due, known, network, asked_for) if due else None,
             tuple(known),
-            requires_details=is_known_to_all(result.contract),
+            requires_details=result.contract.partition(":")[0] not in WITHOUT_SETTLEMENT_DETAILS,
             awaits_trust_bank=awaits_affirmation,
         )
         # The remaining facts describe the last instruction.

@@ -60,8 +60,7 @@ def collect_evidence(
 
     # This node's master data comes first. A security that it lacks may have its terms in the trade.
     terms = securities.find_terms(isin) or result.terms.security_terms
-    # Before the matching accepted any ISIN, the members had voted for every security that was traded.
-    is_voted = isin in network.by_isin or not securities.is_open
+    is_voted = isin in network.by_isin
     evidence = dict[str, KindEvidence]()
     for lei, counterparty in ((result.broker, result.investor), (result.investor, result.broker)):
         evidence[lei] = KindEvidence(

@@ -24,7 +24,6 @@ from canonical.message import (
     Message,
     Role,
 )
-from canonical.problems import Problem
 from canonical.trade import FUNDS_MAX, Allocation, Figure, FundFigures, OrderFormat
 from node.pipeline.history.versions import Messages
 from node.pipeline.tables.findings import Finding
@@ -40,11 +39,9 @@ _Amount = TypeVar("_Amount", bound=Money)
 class BlockError(Exception):
     """Keyed rows cannot be applied."""
 
-    def __init__(
-        self, code: str, line: int | None = None, problem: Problem | None = None, **values: object
-    ) -> None:
+    def __init__(self, code: str, line: int | None = None, **values: object) -> None:
         super().__init__(code)
-        self.finding = Finding(code, line, values=values, problem=problem)
+        self.finding = Finding(code, line, values=values)
 
 
 class RowLine(NamedTuple):

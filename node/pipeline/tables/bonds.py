@@ -151,7 +151,5 @@ def confirms_deduction(layout: Layout, values: Mapping[str, Any]) -> bool:
     """Tell whether a minus marks ex-dividend interest in a row without a net amount that could show it."""
     if NET in values or [name for name in AMOUNTS if values.get(name, 0) < 0] != [ACCRUED]:
         return False
-    if not layout.known.supports_bonds:
-        return False
     question = Question("deducted_interest", "", options_of("deducted_interest", "yes", "no"), Scope.FILE)
     return values.get(DAYS_ACCRUED, 0) < 0 or layout.form.ask(question) == "yes"

@@ -88,7 +88,7 @@ def sends_amounts(layout: Layout, funds: Sequence[tuple[Row, RowBasis]], *, is_b
     by_fund = ACCOUNT in layout.columns or (
         layout.known.own.role is Role.INVESTOR and not layout.fund_columns
     )
-    has_interest = is_bond and layout.known.supports_bonds and ACCRUED in layout.columns
+    has_interest = is_bond and ACCRUED in layout.columns
     if by_fund and (COMMISSION in layout.columns or has_interest or _is_free_of_commission(layout, funds)):
         return True
     meanings = [name for name in (*AMOUNTS, SETTLEMENT_AMOUNT) if name != GROSS]
@@ -251,7 +251,7 @@ def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal])
     commission = stated[COMMISSION]
     treatment = _ask_tax(layout, figures, is_added=lambda: _proves_added_tax(figures, stated))
     if _get_tax_meaning(layout) == OTHER_TAX:
-        return _split_unknown_tax(layout, figures, stated, is_included=treatment == TAX_INCLUDED)
+        return _split_unknown_tax(stated, is_included=treatment == TAX_INCLUDED)
     if treatment != TAX_INCLUDED:
         return {TAX: stated.get(TAX, _ZERO) if treatment == NO_TAX else _find_added_tax(figures, stated)}
     if TAX in stated:
@@ -283,17 +283,12 @@ def _get_tax_meaning(layout: Layout) -> str:
     return OTHER_TAX if layout.tax_columns and TAX not in layout.columns else TAX
 
 
-def _split_unknown_tax(
-    layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal], *, is_included: bool
-) -> dict[str, Decimal]:
+def _split_unknown_tax(stated: Mapping[str, Decimal], *, is_included: bool) -> dict[str, Decimal]:
     """Return commission and taxes of a row whose only tax is of unknown kind. No tax is derived beside it."""
     tax = stated.get(OTHER_TAX, _ZERO)
     # The firm has declared that its commission includes this tax, so it is the tax on the commission.
     if is_included:
         return {COMMISSION: stated[COMMISSION] - tax, TAX: tax, OTHER_TAX: _ZERO}
-    # Before matching/8, a charge of unknown kind would break against the consumption tax that is due.
-    if figures.tax_rate and not layout.known.compares_unknown_charges:
-        return {TAX: tax, OTHER_TAX: _ZERO}
     return {TAX: _ZERO}
 
 

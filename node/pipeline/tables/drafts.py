@@ -473,7 +473,7 @@ def _read_amounts(layout: Layout, draft: Draft, row: Row, basis: RowBasis, *, is
     # An amount that the file does not state is the node's calculation, and is marked as such.
     stated = {TAX if meaning == OTHER_TAX else meaning for meaning in row.values}
     unstated = [figure for meaning, figure in _DERIVABLE.items() if meaning not in stated]
-    derived = [figure for figure in unstated if layout.known.is_itemised and get_amount(amounts, figure)]
+    derived = [figure for figure in unstated if get_amount(amounts, figure)]
     mark_derived(amounts, *derived)
     return amounts
 

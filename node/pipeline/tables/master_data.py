@@ -14,7 +14,6 @@ from adapters.mapping.human_input import restore_code
 from adapters.mapping.paths import Tree
 from adapters.mapping.security_codes import detect_scheme
 from canonical.calendar import Calendar, calendar_named
-from canonical.contracts.facade import Feature, has_feature
 from canonical.identifiers import FundAccount, is_japan_code
 from canonical.market import market_for
 from canonical.message import Role
@@ -25,7 +24,6 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import LOCAL, stem_name
 from node.consortium.securities.resolver import ISIN, StatedCode, StatedFacts, resolve_security
-from node.pipeline.compatibility.known_fields import supports_bonds, supports_itemised
 from node.pipeline.funds.records import fold_code
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.counterparty_codes import find_firm
@@ -67,7 +65,6 @@ class NameCheck(StrEnum):
 class MasterDataLookup:
     """Resolves the names in an institution's uploads to its counterparties, securities and funds.
 
-    supports_bonds: whether the network's matching version holds bond terms and a second currency.
     language: of the counterparties' names in questions. codes: a client's own for them, with LEI or BIC.
     """
 
@@ -76,14 +73,10 @@ class MasterDataLookup:
         source: NetworkState | Network,
         institution: str,
         *,
-        supports_bonds: bool = False,
-        is_itemised: bool = False,
-        compares_unknown_charges: bool = False,
         language: str | None = None,
         codes: Mapping[str, str] | None = None,
     ) -> None:
-        self.supports_bonds, self.is_itemised, self.language = supports_bonds, is_itemised, language
-        self.compares_unknown_charges = compares_unknown_charges
+        self.language = language
         directory = self.directory = MasterDataIndex(source).for_firm(institution)
         network = directory.network
         self.own = network.by_lei[institution]
@@ -295,27 +288,6 @@ class MasterDataLookup:
         account = try_validate(FundAccount, {"code": text.strip()})
         found = self.directory.fund(self.own.lei, account) if account else None
         return found.code if found else ""
-
-
-def build_lookup(
-    source: NetworkState | Network,
-    lei: str,
-    contract: str | None,
-    *,
-    language: str | None = None,
-    codes: Mapping[str, str] | None = None,
-) -> MasterDataLookup:
-    """Build an institution's lookup for a matching version."""
-    bonds, items = supports_bonds(contract), supports_itemised(contract)
-    return MasterDataLookup(
-        source,
-        lei,
-        supports_bonds=bonds,
-        is_itemised=items,
-        compares_unknown_charges=has_feature(contract, Feature.CHARGE_KINDS),
-        language=language,
-        codes=codes,
-    )
 
 
 def _codes(one: Institution) -> tuple[str, ...]:

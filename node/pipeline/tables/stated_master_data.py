@@ -12,11 +12,9 @@ from adapters.formats.delimited.cell_values import is_blank
 from adapters.formats.delimited.table import Table
 from adapters.layout import SampleColumn
 from adapters.mapping.table_rule import TableRule
-from canonical.contracts import NEWEST
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import FundAccount, is_japan_code, short_form
 from canonical.message import Role
-from node.consortium.network.network_file import copy_network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.securities.directory import SecurityDirectory
 from node.consortium.securities.record import Listing
@@ -44,13 +42,7 @@ class StatedMasterData(MasterDataLookup):
 
     def __init__(self, rule: TableRule, table: Table | None = None) -> None:
         network = build_placeholder_network(_invent_lei(Role.BROKER), _invent_lei(Role.INVESTOR))
-        super().__init__(
-            copy_network(network, contract=NEWEST),
-            _invent_lei(find_role(rule)),
-            supports_bonds=True,
-            is_itemised=True,
-            compares_unknown_charges=True,
-        )
+        super().__init__(network, _invent_lei(find_role(rule)))
         self._rule, self._table = rule, table
         self._notes = tuple(read_notes(table.notes)) if table else ()
         self._placeholders = dict[str, str]()
@@ -140,7 +132,7 @@ class _PlaceholderListings(SecurityDirectory):
     """Lists the placeholder securities in the currency that the mapping gives, and in no market."""
 
     def __init__(self, empty: SecurityDirectory, isins: Container[str], currency: str) -> None:
-        super().__init__(empty.network, empty.imported, is_open=True)
+        super().__init__(empty.network, empty.imported)
         self._isins, self._currency = isins, currency
 
     @override

@@ -167,7 +167,7 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
         (ANY,         Fit.UNORDERED,      Relation.INVALID,       "cancels_unclear",
             "The newest row may be first, and then the trade is meant to be cancelled."),
         (ANY,         Fit.AWAITS_CONSENT, Relation.INVALID,       "awaits_consent",
-            "Only before matching/8, where the counterparty answers one correction at a time."),
+            "Only for a correction from before matching/8, which the counterparty answers by itself."),
         (ANY,         Fit.MENTIONS,       Relation.MENTIONS,      "mentions",
             "The row may replace that trade."),
         (ANY,         Fit.ID_IN_USE,      Relation.ALLOCATED,     "allocation_used",

@@ -139,3 +139,9 @@ def _entries(tree: Tree, tag: str) -> list[Tree]:
 def _text(tree: Tree, tag: str) -> str:
     found = tree.get(tag)
     return found.strip() if isinstance(found, str) else ""
+
+
+def without_as_stated(message: Message) -> Message:
+    """Return a message without the values that are only for copies."""
+    is_set = isinstance(message, Stating) and message.as_stated is not None
+    return message.model_copy(update={"as_stated": None}) if is_set else message

@@ -81,13 +81,10 @@ _SPLITS = ("allocations", "funds")
 
 
 class DefaultsFiller:
-    """Fills in a parsed document's omitted dates, charges and amounts from master data and rules.
+    """Fills in a parsed document's omitted dates, charges and amounts from master data and rules."""
 
-    is_itemised: the matching version has bonds in pieces, and records which amounts are derived.
-    """
-
-    def __init__(self, directory: MasterDataIndex, *, is_itemised: bool = False) -> None:
-        self._directory, self._is_itemised = directory, is_itemised
+    def __init__(self, directory: MasterDataIndex) -> None:
+        self._directory = directory
 
     def __call__(
         self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS
@@ -116,8 +113,7 @@ class DefaultsFiller:
         is_sound: bool = True,
     ) -> Sequence[Problem]:
         """Derive the settlement date and amounts, and mark those. A canonical message needs nothing else."""
-        funds = document.get("funds", ()) if self._is_itemised else ()
-        stated = [(fund, read_amounts(fund)) for fund in funds if not _is_whole(fund)]
+        stated = [(fund, read_amounts(fund)) for fund in document.get("funds", ()) if not _is_whole(fund)]
         whole = document.get(BLOCK_NET)
         problems = self._derive(document, evidence, flags, is_sound=is_sound)
         for fund, before in stated:
@@ -127,21 +123,12 @@ class DefaultsFiller:
 
     def _complete_bond(self, document: Tree, evidence: PriceEvidence) -> list[Problem]:
         security = self._directory.find_security_terms(document)
-        if (
-            self._is_itemised
-            and security is not None
-            and security.is_bond
-            and is_per_piece(document, evidence)
-        ):
+        if security is not None and security.is_bond and is_per_piece(document, evidence):
             document["terms"].pop("bond", None)
             document["terms"]["per_piece"] = True
             return []
         problems = complete_bond(document, evidence, security.kind if security is not None else None)
-        if (
-            self._is_itemised
-            and security is None
-            and (isin := self._directory.find_isin(document.get("terms", {})))
-        ):
+        if security is None and (isin := self._directory.find_isin(document.get("terms", {}))):
             mark_listed_face(document, evidence, self._directory.securities.find_quantity_type(isin))
         return problems
 
@@ -149,7 +136,7 @@ class DefaultsFiller:
         """Bring stated gross amounts and fees into the form in which they add up to the net amount."""
         side, problems = document.get("terms", {}).get("side", ""), []
         for number, part in enumerate((*document.get("funds", ()), document.get("block", {}))):
-            if self._is_itemised and get_amount(part, "commission") < 0:
+            if get_amount(part, "commission") < 0:
                 with localcontext(CONTEXT):
                     move_credit_to_rebate(MappedFigures(part, side, factor))
             has_doubtful_gross = "gross" in part and (
@@ -163,7 +150,7 @@ class DefaultsFiller:
             with localcontext(CONTEXT):
                 if "fees" in part and (cause := classify_charges(figures, flags)):
                     problems.append(_require_net(number, cause))
-                if "fees" in part and self._is_itemised:
+                if "fees" in part:
                     move_vat_to_tax(part)
                 if has_doubtful_gross:
                     restate_gross(figures)
@@ -350,9 +337,9 @@ def _is_whole(fund: Tree) -> bool:
 class ConsistencyChecker:
     """Fills in a parsed document's defaults, and reports values that contradict each other."""
 
-    def __init__(self, directory: MasterDataIndex, *, is_itemised: bool = False) -> None:
+    def __init__(self, directory: MasterDataIndex) -> None:
         self._directory = directory
-        self._complete = DefaultsFiller(directory, is_itemised=is_itemised)
+        self._complete = DefaultsFiller(directory)
 
     def __call__(
         self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS

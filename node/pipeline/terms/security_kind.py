@@ -1,8 +1,7 @@
 """Detect whether a client's message states its quantity in units or as a face amount.
 
 The standards' own fields are read here, whichever mapping a client uses. A price is in percent if the mapping
-reads it so. Before matching/5 the ledger cannot mark a bond, so the node also stores the statement with the
-submission, for the settlement instruction.
+reads it so. The node also stores the statement with the submission, for the settlement instruction.
 """
 
 from collections.abc import Iterator, Sequence
@@ -157,7 +156,7 @@ def mark_units(
     messages: tuple[Message, ...], stated: KindStatement, securities: SecurityDirectory
 ) -> tuple[Message, ...]:
     """Put a statement of units into the terms, where the counterparty's node has no other way to learn it."""
-    if stated is not KindStatement.UNITS or not securities.is_open:
+    if stated is not KindStatement.UNITS:
         return messages
     if any(fund.accrued and fund.accrued.amount for one in messages for fund in getattr(one, "funds", ())):
         return messages  # it may be a bond, which each node decides by its own evidence

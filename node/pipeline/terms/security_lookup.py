@@ -58,7 +58,7 @@ def resolve_instrument(
         return _problem(field, value, _UNKNOWN)
     found = securities.build_instrument(isin, facts.day)
     by_code = securities.find_by_japan_code(japan_code, facts.day) if japan_code else isin
-    if by_code != isin and (by_code or found.japan_code or not securities.is_open):
+    if by_code != isin and (by_code or found.japan_code):
         return _problem(field, value, CodedText("security_codes_differ", isin=isin))
     return found
 

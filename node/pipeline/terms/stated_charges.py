@@ -37,8 +37,7 @@ _CLEARLY: Final = 4  # the net amount must be this many times nearer to one read
 def read_vague_charges(fund: Tree) -> None:
     """Make vaguely labelled fees charges of unknown kind. They may be the tax, so none is derived.
 
-    Mappings read FIX's "Tax" as a transaction tax, since versions before matching/8 compare only that kind
-    with consumption tax. Any other kind is the firm's declaration.
+    Mappings read FIX's "Tax" as a transaction tax. Any other kind is the firm's declaration.
     """
     for fee in fund.get("fees", ()):
         if VAGUE in fee and fee.get("kind") in (FeeKind.TRANSACTION_TAX, FeeKind.OTHER):

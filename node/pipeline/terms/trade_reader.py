@@ -14,14 +14,11 @@ from adapters.mapping.multipart import is_head_of_several
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
 from adapters.messages import CodedText
-from canonical.contracts import NEWEST
-from canonical.contracts.facade import Feature, has_feature
 from canonical.market import market_for
 from canonical.message import CLASSES
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.trade import TransactionType
 from node.consortium.securities.venues import YEN
-from node.pipeline.compatibility.known_fields import supports_itemised
 from node.pipeline.terms.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.defaults import ConsistencyChecker
@@ -45,17 +42,12 @@ def read_trade(
     parts: Sequence[NativeMessage],
     given: ReadContext,
     read: Callable[[ReadContext, Completer], MappingResult],
-    *,
-    contract: str | None = NEWEST,
 ) -> MappingResult:
     """Identify a message's security, map the message with `read`, and fill in what it omits."""
-    is_itemised = supports_itemised(contract)
-    if not has_feature(contract, Feature.ALLOCATED_AMOUNTS):
-        given = {**given, WITHOUT_AMOUNTS: "Y"}
     evidence = gather_price_evidence(mapping, parts)
     is_debt = bool(evidence.is_face) or (evidence.in_percent and not evidence.may_be_pence)
     security = SecurityReading(mapping, parts, directory.securities, is_debt=is_debt)
-    context, checker = security.context, ConsistencyChecker(directory, is_itemised=is_itemised)
+    context, checker = security.context, ConsistencyChecker(directory)
     flags = AmountFlags(parts) if mapping.format in _STANDARDS else NO_FLAGS
 
     def complete(document: Tree) -> Sequence[Problem]:
@@ -64,12 +56,11 @@ def read_trade(
             terms, (listing, venue) = document["terms"], security.markets
             place = listing or ("" if terms.get("venue") else venue)
             note_listing(terms, directory.find_isin(terms), place, get_currency(document))
-            if is_itemised:
-                _separate_markets(terms, listing, venue)
+            _separate_markets(terms, listing, venue)
         problems += apply_market_clock(mapping, parts[0].fields, document, directory)
         read_format_codes(directory, mapping, parts, document)
         problems += read_format_words(directory, document)
-        for fund in document.get("funds", ()) if has_feature(contract, Feature.CHARGE_KINDS) else ():
+        for fund in document.get("funds", ()):
             read_vague_charges(fund)
         problems += checker(document, evidence, flags)
         if mapping.format in _TYPE_BY_SIDE and _needs_transaction_type(document, directory):
@@ -120,7 +111,7 @@ def _needs_transaction_type(document: Tree, directory: MasterDataIndex) -> bool:
 
 
 def _separate_markets(terms: Tree, listing: str, venue: str) -> None:
-    """Record the listing market. FIX mappings take it for the venue if none is stated, for matching/5."""
+    """Record the listing market. FIX mappings take it for the venue if none is stated."""
     if listing and (market := parse_market_code(listing)):
         terms.setdefault("listing_market", market)
         if not venue and terms.get("venue") == market:

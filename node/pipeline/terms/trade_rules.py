@@ -24,7 +24,7 @@ from canonical.rules.rounding import Mode
 from canonical.rules.scope import MissingFact, TradeFacts
 from canonical.rules.timetable import NEXT_DAY, Settlement
 from canonical.security import SecurityKind, SecurityTerms
-from node.consortium.network_state.market_rules import read_for_currency, reads_by_currency
+from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.consortium.securities.trade_market import INTERNATIONAL, choose_countries, list_currency_countries
@@ -206,7 +206,7 @@ def _narrow_to_market(
     if market is not None:
         rules = market.rules_on(day, rules, directory.calendars)
     tax_rate = _find_tax_rate(rules.consumption_tax, facts, day, is_japanese=is_japanese)
-    if facts.currency and facts.currency in MINOR_UNITS and reads_by_currency(directory.state):
+    if facts.currency and facts.currency in MINOR_UNITS:
         if not has_default_tax(rules) and not tax_rate:
             tax_rate = _find_own_tax_rate(rules, facts)
         rules = read_for_currency(rules, directory.network, day, facts.currency)
@@ -247,7 +247,7 @@ def _find_tax_rate(tax: ConsumptionTax, facts: TradeFacts, day: date, *, is_japa
 
 
 def _find_own_tax_rate(rules: Rules, facts: TradeFacts) -> Decimal | None:
-    """Return the rate that matching/6 applies; None if the rules may not be meant for this currency."""
+    """Return the rate that matching applies; None if the rules may not be meant for this currency."""
     rate = select_tax_rate(rules.consumption_tax, facts)
     if isinstance(rate, MissingFact) or (rate and rules.currency != facts.currency):
         return None

@@ -21,13 +21,12 @@ from adapters.mapping.written_chain import (
 from canonical.chain import ChainParty
 from canonical.contracts.facade import Stating
 from canonical.identifiers import REMARK_CHARACTERS_MAX
-from canonical.message import Role, Said
+from canonical.message import ExecutionNotice, Message, Role, Said
 from canonical.settlement.annotations import list_parts, list_settlements
 from canonical.settlement.conditions import list_conditions
 from canonical.settlement.instruction import Movement, SettlementInstruction
 from canonical.settlement.participants import find_custodian
 from canonical.trade import Settlement, Side
-from node.pipeline.compatibility.known_settlement import has_chains_or_conditions
 from node.pipeline.writers.firm_names import name_firm
 
 _WRITERS: Final = {"swift_mt": write_mt_chain, "iso20022": write_iso_chain}
@@ -148,3 +147,14 @@ def _list_for_remarks(kind: str, details: Settlement) -> Iterator[tuple[str, str
         side = getattr(details, role.value)
         if (custodian := find_custodian(side)) and custodian != side.agent:
             yield f"{role.value}_custodian", custodian
+
+
+def has_chains_or_conditions(message: Message) -> bool:
+    """Return whether a message has a chain or conditions, or is a notice with settlement details."""
+    if isinstance(message, ExecutionNotice):
+        return message.settlement is not None
+    return any(
+        one.conditions or (one.broker and one.broker.chain) or (one.investor and one.investor.chain)
+        for one in list_settlements(message)
+        if one is not None
+    )

@@ -9,7 +9,6 @@ from pydantic import BaseModel
 
 from canonical.problems import Problem
 from node.consortium.setup.settings import ClientSettings
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers
@@ -123,9 +122,8 @@ def _read_by_mapping(
     view: StoreReader, settings: ClientSettings, origin: BlotterOrigin, file: bytes
 ) -> tuple[Blotter, BlotterTable | None]:
     client = TableClient(settings, view.network_state.now, view.settings.provider_bic)
-    contract = view.network_state.contracts.at(count_entries(view.connection)).contract
     stored, day = attach_answers(FileAnswers(), file), origin.received.astimezone(view.zone).date()
-    if not isinstance(link := client.open_file(stored, view.network_state, contract, day), LinkFile):
+    if not isinstance(link := client.open_file(stored, view.network_state, day), LinkFile):
         return build_unread(origin, link), None
     if (read := link.blotter) is None or link.problems:
         return build_unread(origin, link.problems), None

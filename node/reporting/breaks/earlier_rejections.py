@@ -6,7 +6,6 @@ from typing import Final
 from adapters.mapping.file import MappingError
 from node.consortium.setup.settings import SettingsError
 from node.core.store import raw_table
-from node.core.store.archive_table import count_entries
 from node.core.store.internal_errors import raise_if_fatal, report_error
 from node.pipeline.clients.action_origins import STAFF_PREFIX
 from node.pipeline.clients.canonical_client import build_client
@@ -33,9 +32,8 @@ class EarlierRejections:
     """Parser of stored arrivals with today's mappings and master data. It reads each arrival once."""
 
     def __init__(self, view: StoreReader) -> None:
-        contract = view.network_state.contracts.at(count_entries(view.connection)).contract
         self._view = view
-        self._parser = MessageParser(MasterDataIndex(view.network_state), contract=lambda: contract)
+        self._parser = MessageParser(MasterDataIndex(view.network_state))
         self._clients = dict[str, Client]()
         self._arrivals = dict[int, _Outlines]()
 

@@ -24,12 +24,8 @@ from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.rules.tolerance import Holder
 from node.consortium.network_state.market_rules import (
-    can_sign_tolerances,
-    can_tolerate_fees,
     has_tokyo_time,
-    reads_by_currency,
 )
-from node.consortium.network_state.state import NetworkState
 from node.core.rules.document import RulesDocument
 from node.core.rules.rounding_term import build_rounding_term, fit_to_mandate
 from node.core.rules.rule_cures import TARIFF_RULES, RoundingTolerance, RuleCure, apply_cure, merge_tolerances
@@ -166,15 +162,13 @@ def find_cure(
     if cause is TouchCause.ROUNDING:
         closed = sorted(days.keys() - {one.id for one in trades}, key=lambda name: (days[name], name))
         results = outcome_table.released_mismatches(view.connection, closed[-_EXAMINED_MAX:])
-        return find_rounding_cure(view.network_state, rules, [*trades, *results])
+        return find_rounding_cure(rules, [*trades, *results])
     return find_step_cure(view.connection, cause, rules, [*days])
 
 
-def find_rounding_cure(
-    state: NetworkState, rules: Rules, mismatches: Iterable[OpenTrade | Result]
-) -> RuleCure | None:
+def find_rounding_cure(rules: Rules, mismatches: Iterable[OpenTrade | Result]) -> RuleCure | None:
     """Choose the tolerances for those of a relationship's mismatches that are only rounding."""
-    breaks = [one for one in mismatches if (seen := find_rounding(one)) and can_sign_tolerances(state, seen)]
+    breaks = [one for one in mismatches if find_rounding(one)]
     if not breaks:
         return None
     tolerances = merge_tolerances(one for each in breaks for one in find_rounding(each))
@@ -236,22 +230,17 @@ def draft_rounding_term(
 ) -> tuple[RoundingTolerance, ...]:
     """Return the term in the currencies of two firms' trades, of one's SSIs, and of the roundings seen."""
     state = view.network_state
-    # Before matching/6 a limit has no currency, so five yen would also be five dollars.
-    if not reads_by_currency(state):
-        return ()
     currencies = {*(one.currency for one in seen), *index.list_currencies(*sides, today - _TRADED)}
     # The counterparty's SSIs are private, even where this node has them.
     currencies |= list_ssi_currencies(list_ssis(view.connection, institution), today)
     rules = state.rules_for(*sides, today)
-    return build_rounding_term(rules, currencies, with_fees=can_tolerate_fees(state), seen=seen)
+    return build_rounding_term(rules, currencies, with_fees=True, seen=seen)
 
 
 def add_cure(view: StoreReader, rules: Rules, cure: RuleCure, day: date) -> Rules | None:
     """Add a cure to some rules, as the network reads them on a day; None if it conflicts with them."""
     state = view.network_state
-    return apply_cure(
-        rules, cure, is_in_tokyo=has_tokyo_time(state.now, day), by_currency=reads_by_currency(state)
-    )
+    return apply_cure(rules, cure, is_in_tokyo=has_tokyo_time(state.now, day))
 
 
 def draft_cure(

@@ -9,7 +9,7 @@ from adapters.messages import CodedText
 from canonical.rules import Rules
 from canonical.rules.charges import Tariff
 from canonical.rules.reading import RulesReader, has_default_tax, list_amounts, names_market
-from node.consortium.network_state.market_rules import has_tokyo_time, reads_by_currency
+from node.consortium.network_state.market_rules import has_tokyo_time
 from node.core.rules.document import RulesDocument
 from node.core.rules.lint import RuleWarning, lint_rules
 from node.core.rules.readings import list_doubtful_settings
@@ -75,7 +75,7 @@ def review_rules(
     latest = versions[-1].rules
     warnings = (
         *_check_funds(store, document, reader.rights.institution),
-        *_list_lint_warnings(store, document),
+        *_list_lint_warnings(document),
         *_check_currencies(store, document, latest),
     )
     return RuleReview(
@@ -147,9 +147,9 @@ def _check_funds(store: StoreReader, document: RulesDocument, viewer: str) -> It
                 yield place, CodedText("tariff_unknown_fund", fund=code)
 
 
-def _list_lint_warnings(store: StoreReader, document: RulesDocument) -> Iterator[RuleWarning]:
-    """Yield the warnings of `rules check`, except those that the network's matching version settles."""
-    is_tax_for_yen = reads_by_currency(store.network_state) and has_default_tax(document.rules)
+def _list_lint_warnings(document: RulesDocument) -> Iterator[RuleWarning]:
+    """Yield the warnings of `rules check`, except those that the reading by currency settles."""
+    is_tax_for_yen = has_default_tax(document.rules)
     for place, text in lint_rules(document):
         if place.endswith(".spread"):  # a signed document states every default, so this one means nothing
             continue
@@ -161,14 +161,14 @@ def _list_lint_warnings(store: StoreReader, document: RulesDocument) -> Iterator
 def _check_currencies(store: StoreReader, document: RulesDocument, old: Rules) -> Iterator[RuleWarning]:
     """Say how amounts without a currency are read. The tariffs' currency can decide that for fees, too."""
     rules, is_in_tokyo = document.rules, has_tokyo_time(store.network_state.now, document.from_trade_date)
-    reader = RulesReader(rules, is_in_tokyo) if reads_by_currency(store.network_state) else None
+    reader = RulesReader(rules, is_in_tokyo)
     for number, tariff in enumerate(_get_tariffs(rules), start=1):
         if list_amounts(tariff) and not (rules.currency or tariff.currency or names_market(tariff)):
-            if currency := reader and reader.find_charge_currency(tariff):
+            if currency := reader.find_charge_currency(tariff):
                 yield f"{_TARIFFS}[{number}]", CodedText("tariff_implied_currency", currency=currency)
             else:
                 yield f"{_TARIFFS}[{number}]", CodedText("tariff_any_currency")
-    before = dict(list_doubtful_settings(old, is_in_tokyo=is_in_tokyo)) if reader else {}
+    before = dict(list_doubtful_settings(old, is_in_tokyo=is_in_tokyo))
     for place, text in list_doubtful_settings(rules, is_in_tokyo=is_in_tokyo):
         if not place.startswith("commission") and before.get(place, text) != text:
             yield place, text

@@ -13,12 +13,10 @@ from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
-from canonical.contracts import CONTRACTS
 from canonical.problems import Problem, Rule
 from canonical.rules import Rules
 from canonical.rules.charges import BANDS_MAX, TARIFFS_MAX, Band, Bands, Tariff
 from node.core.base.toml_files import explain_errors
-from node.core.rules.needed_version import find_version_problem
 from node.web.page.tariff_cells import (
     AMOUNTS,
     BAND_COLUMNS,
@@ -74,12 +72,12 @@ def _format_tariff(tariff: Tariff, language: str) -> Iterator[dict[str, str]]:
 class TariffParser:
     """Reads rows into tariffs, and collects a problem for every bad cell: its column and its row's line.
 
-    contract: the network's matching version. currency: of the rules, for tariffs that name none.
+    currency: of the rules, for tariffs that name none.
     """
 
-    def __init__(self, contract: str | None, currency: str | None) -> None:
+    def __init__(self, currency: str | None) -> None:
         self.problems: list[Problem] = []
-        self._contract, self._currency = contract, currency or ""
+        self._currency = currency or ""
 
     def parse(self, tariffs: Sequence[TariffRows]) -> tuple[Tariff, ...]:
         """Return the tariffs. They are complete only if there are no problems."""
@@ -88,13 +86,13 @@ class TariffParser:
         return tuple(filter(None, map(self._parse_tariff, tariffs[:TARIFFS_MAX])))
 
     def check_value(self, field: str, text: str, line: int | None, build: Callable[[], object]) -> bool:
-        """Return whether the rules that `build` makes from one cell are valid on this network.
+        """Return whether the rules that `build` makes from one cell are valid.
 
         Each cell is validated in rules of its own, because a model checks no further after a bad field.
         """
-        rule = Rule.MALFORMED
+        rule, cause = Rule.MALFORMED, ""
         try:
-            rule, cause = Rule.UNSUPPORTED, self._explain_version(Rules.model_validate(build()))
+            Rules.model_validate(build())
         except CellError as error:
             cause = error.text
         except ValidationError as error:
@@ -108,14 +106,6 @@ class TariffParser:
         if cause:
             self.problems.append(build_problem(field=field, value=text, rule=rule, text=cause, line=line))
         return not cause
-
-    def _explain_version(self, rules: Rules) -> str:
-        if not find_version_problem(rules, self._contract):
-            return ""
-        needed = next(name for name in CONTRACTS if not find_version_problem(rules, name))
-        return CodedText(
-            "tariff_bad_version", needed=needed, active=(self._contract or "–").partition(":")[0]
-        )
 
     def _parse_tariff(self, rows: TariffRows) -> Tariff | None:
         known, first = len(self.problems), rows[0]

@@ -13,7 +13,6 @@ from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, htt
 from adapters.messages import CodedText
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem, Rule
-from canonical.rules import Rules
 from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind
 from node.core.rules.document import RulesDocument
 from node.core.rules.rule_cures import TARIFF_RULES, RuleCure
@@ -111,7 +110,7 @@ class _Editor:
         if command == "import":
             file = find_uploaded_file(call)
             return self.open(
-                import_tariffs(file.content if file else b"", self._make_parser(self.opened.rules))
+                import_tariffs(file.content if file else b"", TariffParser(self.opened.rules.currency))
             )
         if command not in ("review", "request"):
             draft, line = edit_rows(read_draft(form), command)
@@ -144,10 +143,6 @@ class _Editor:
         rules = add_cure(self.store, document.rules, RuleCure(term), document.from_trade_date)
         return document.model_copy(update={"rules": rules or document.rules})
 
-    def _make_parser(self, rules: Rules) -> TariffParser:
-        contract = self.store.network_state.contracts.at(count_entries(self.store.connection)).contract
-        return TariffParser(contract, rules.currency)
-
     def _build_document(self, draft: TariffDraft) -> RulesDocument | list[Problem]:
         """Return the document to be signed, or all that is wrong with the draft.
 
@@ -158,7 +153,7 @@ class _Editor:
         if draft.version != str(self.next_version):
             problems.append(_report(CodedText("tariff_bad_outdated")))
         base = list_versions(self.store, self.sides, max(since, self.today))[0].rules
-        parser = self._make_parser(base)
+        parser = TariffParser(base.currency)
         rules = apply_draft(draft, base, parser)
         if rules is None or problems:
             return [*parser.problems, *problems]

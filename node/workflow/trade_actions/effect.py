@@ -32,7 +32,6 @@ from canonical.settlement.annotations import list_settlements
 from canonical.submission import Submission
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
@@ -101,8 +100,7 @@ _Share = tuple[str | None, str | None, str, Decimal]
 def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes]) -> Iterator[ActionEffect]:
     """Yield the effect on each trade. raws: one spreadsheet, or the parts of one action on one trade."""
     network, connection = view.network_state.now, view.connection
-    contract = view.network_state.contracts.at(count_entries(connection)).contract
-    parser = MessageParser(MasterDataIndex(view.network_state), contract=lambda: contract)
+    parser = MessageParser(MasterDataIndex(view.network_state))
     client, books = build_staff_client(institution, network), partial(has_ssis, connection)
     groups = list[Group]()
     for raw in raws:

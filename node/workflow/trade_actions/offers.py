@@ -92,7 +92,7 @@ class PartyTradeState:
     except those withheld until this party states its figures; waits: whether any are withheld. matched: the
     agreed accounts, by account_key. is_open: something is left to agree. block_differs: the block differs,
     not only its funds. asked: the counterparty's change request after match agreed; cancels: it cancels the
-    trade. gives_way: an affirmation overrides the investor's own figures, as from matching/3 on.
+    trade.
 
     parties: broker and investor. is_near_match: `own_groups` belongs to a separate trade, the likely partner
     of this one. alleged: the counterparty's statements in this trade, those with a block first. requested:
@@ -111,7 +111,6 @@ class PartyTradeState:
     block_differs: bool = False
     asked: tuple[Message, ...] = ()
     cancels: bool = False
-    gives_way: bool = True
     parties: tuple[Party, ...] = ()
     is_agreed: bool = False
     rules: Rules = DEFAULT_RULES
@@ -300,7 +299,7 @@ def _taking(standing: PartyTradeState, ours: Parts, theirs: Parts) -> Iterator[G
     """Yield the messages that adopt the counterparty's figures."""
     is_investor, whole = standing.role is Role.INVESTOR, standing.block_differs
     is_alike = not whole and _quantities(ours) == _quantities(theirs)
-    affirms = is_investor and (not ours or (standing.gives_way and is_alike))
+    affirms = is_investor and (not ours or is_alike)
     if not affirms or not ours:
         yield from restate_messages(
             standing.own_groups, standing.their_messages, standing.matched, with_block=whole

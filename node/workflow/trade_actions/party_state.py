@@ -17,7 +17,6 @@ from canonical.rules import Rules
 from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.core.store.archive_table import count_entries
-from node.pipeline.compatibility.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import load_last_revision, states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
@@ -144,7 +143,6 @@ def _add_statements(
         matched=frozenset(matched),
         is_open=pairing.is_unagreed and not is_only_own,
         block_differs=has_near_match or bool(parting(final.block_differences)),
-        gives_way=is_known_to_all(view.network_state.contracts.at(count_entries(view.connection)).contract),
         parties=(Party(lei=half.broker), Party(lei=half.investor)),
         is_agreed=half.agreed,
         rules=_load_rules(view, half, agreed),

@@ -5,7 +5,6 @@ from hashlib import sha256
 from typing import Final
 
 from adapters.formats.delimited.table import Table
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.blotter_folder import DRAFT, BlotterFolder, BlotterOrigin
 from node.pipeline.tables.blotter import read_blotter_table
 from node.pipeline.tables.contract import TableContract
@@ -13,7 +12,7 @@ from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.limits import LINK_ROWS_MAX
-from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.reader import read_table
 from node.reporting.books.blotters import Blotter, build_blotter
 from node.reporting.inspection.store_reader import StoreReader
@@ -62,8 +61,7 @@ def preview_blotter(
 ) -> tuple[Preview, Blotter | None]:
     """Return a file's questions and faults, and its blotter once it has none."""
     view.connection.set_progress_handler(None, 0)  # the limit on rows bounds the time
-    contract = view.network_state.contracts.at(count_entries(view.connection)).contract
-    known = build_lookup(view.network_state, lei, contract, language=view.language)
+    known = MasterDataLookup(view.network_state, lei, language=view.language)
     upload = Upload(origin.file, file, origin.received.astimezone(view.zone).date())
     if not isinstance(table := read_table(file, known, LINK_ROWS_MAX), Table):
         return Preview(upload, table), None

@@ -16,7 +16,6 @@ from canonical.encoding import canonical_bytes
 from canonical.message import Message
 from canonical.problems import Problem
 from canonical.submission import Submission
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
@@ -101,8 +100,7 @@ class ChangeFinder:
         for messages in iter_pending_submissions(view.connection, self._own.lei):
             if trade := self._summarise(messages):
                 self._pending[trade.terms.instrument.isin].append(messages)
-        contract = view.network_state.contracts.at(count_entries(view.connection)).contract
-        self._parser = MessageParser(layout.known.directory, contract=lambda: contract)
+        self._parser = MessageParser(layout.known.directory)
         self._client = build_staff_client(self._own.lei, view.network_state.now)
 
     def preview_all(self, drafts: Sequence[Draft]) -> tuple[PreviewedTrade, ...]:

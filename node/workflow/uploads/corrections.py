@@ -23,7 +23,6 @@ from canonical.message import Kind, Message
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import raw_table
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.action_origins import STAFF_PREFIX
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
@@ -105,8 +104,7 @@ class CorrectableMessage:
     ) -> None:
         self.rejection, self._view, self._lei = rejection, view, lei
         self._beside = [one for one in unresolved if one.client == rejection.client]
-        contract = view.network_state.contracts.at(count_entries(view.connection)).contract
-        self._parser = MessageParser(MasterDataIndex(view.network_state), contract=lambda: contract)
+        self._parser = MessageParser(MasterDataIndex(view.network_state))
         self._origin, self._stored = "", b""
         self._client: Client | None = None
         self._read = list[tuple[NativeMessage, str]]()
@@ -391,7 +389,7 @@ class CorrectableMessage:
     def _open_table(self, stored: bytes) -> LinkFile | None:
         if not isinstance(self._client, TableClient):
             return None
-        file = self._client.open_file(stored, self._view.network_state, self._parser.contract)
+        file = self._client.open_file(stored, self._view.network_state)
         return file if isinstance(file, LinkFile) else None
 
     @cached_property

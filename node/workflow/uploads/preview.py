@@ -13,12 +13,11 @@ from typing import NamedTuple
 
 from adapters.formats.delimited.table import Table
 from canonical.encoding import canonical_bytes
-from node.core.store.archive_table import count_entries
 from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.questions import Question, Questionnaire, Scope
 from node.pipeline.tables.reader import read_table, read_trades
 from node.pipeline.tables.units import PERCENT
@@ -132,8 +131,7 @@ def preview_upload(
     layouts: LayoutFolder | None = None,
 ) -> Preview:
     """Read an upload. answers: those given for this file. layouts: where the firm's saved answers are."""
-    contract = view.network_state.contracts.at(count_entries(view.connection)).contract
-    known = build_lookup(view.network_state, institution, contract, language=view.language)
+    known = MasterDataLookup(view.network_state, institution, language=view.language)
     table = read_table(upload.file, known)
     if not isinstance(table, Table):
         return Preview(upload, table)

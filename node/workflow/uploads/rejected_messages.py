@@ -25,7 +25,6 @@ from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.securities.trade_market import list_currency_countries
 from node.consortium.setup.settings import ClientSettings
 from node.core.store import decrypted_table, raw_table
-from node.core.store.archive_table import count_entries
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.canonical_client import build_client
@@ -180,8 +179,7 @@ def _read_revision(view: StoreReader, client: ClientSettings) -> tuple[object, .
 
 
 def _build_parser(view: StoreReader) -> MessageParser:
-    contract = view.network_state.contracts.at(count_entries(view.connection)).contract
-    return MessageParser(MasterDataIndex(view.network_state), contract=lambda: contract)
+    return MessageParser(MasterDataIndex(view.network_state))
 
 
 def _build_client(view: StoreReader, settings: ClientSettings) -> Client:

@@ -22,7 +22,6 @@ from adapters.clock import epoch_microseconds
 from adapters.link import Arrival
 from canonical.message import Message
 from node.core.store import raw_table
-from node.core.store.archive_table import count_entries
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
@@ -142,7 +141,6 @@ class StoppedFiles:
 
     def __init__(self, view: StoreReader, client: TableClient) -> None:
         self._view, self._client = view, client
-        self._contract = view.network_state.contracts.at(count_entries(view.connection)).contract
         self._originals = dict[int, int]()  # the first arrival of each file that has gone on
         self._files = self._load()
         since = min((one.received for one in self._files), default=0)
@@ -156,7 +154,7 @@ class StoppedFiles:
         found, later, attempts = list[StoppedFile](), LaterRows(), list[LastVersion]()
         for source in reversed(self._files):
             raw = attach_answers(FileAnswers(answers=dict(answers)), source.content)
-            file = self._client.open_file(raw, self._view.network_state, self._contract)
+            file = self._client.open_file(raw, self._view.network_state)
             if not isinstance(file, LinkFile):
                 continue
             trades = list(self._judge(source, file, later, attempts))

@@ -71,7 +71,7 @@ def replaced(tree: Any, name: Any, value: Any) -> Any:
 def wrong(value: Any, role: str, own: str) -> set[Rule]:
     """The rules that the node finds broken."""
     [decoded] = CanonicalJson().decode(json.dumps(value).encode())
-    derive = DefaultsFiller(MasterDataIndex(build_network()), is_itemised=True).derive_omitted
+    derive = DefaultsFiller(MasterDataIndex(build_network())).derive_omitted
     _, problems, _ = parse_submission(str(decoded.fields["json"]), role, Party(lei=own), derive)
     return {problem.rule for problem in problems}
 

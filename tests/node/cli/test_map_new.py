@@ -67,9 +67,7 @@ def test_a_node_books_the_figures_that_were_tried_without_it(tmp_path: Path, nod
     with plan.run([client]) as dry_run:
         dry_run.receive("own", sample)
         assert not dry_run.connection.execute("SELECT text FROM refused").fetchall()
-        [trade] = TableClient(client, plan.network, None).read_file(
-            sample, dry_run.parser.directory.state, dry_run.parser.contract
-        )
+        [trade] = TableClient(client, plan.network, None).read_file(sample, dry_run.parser.directory.state)
     booked = trade.result.messages[-1].model_dump(mode="json", exclude_defaults=True)
     for place in ("block", "allocations", "funds"):
         assert place not in booked or booked[place] == tried[place]

@@ -62,9 +62,8 @@ def test_a_new_network_has_the_markets_also_for_past_trades(node: Path, tmp_path
         assert "has no market" not in yakujo("check", "--json", folder).stdout
 
 
-@pytest.mark.parametrize("plan", ["markets = []", 'contract = "matching/3"'])
-def test_check_mentions_a_network_without_markets(tmp_path: Path, plan: str):
-    checks = json.loads(yakujo("check", "--json", found_by_plan(tmp_path / "sp1", plan)).stdout)
+def test_check_mentions_a_network_without_markets(tmp_path: Path):
+    checks = json.loads(yakujo("check", "--json", found_by_plan(tmp_path / "sp1", "markets = []")).stdout)
     assert ["has no market" in one["text"] for one in checks if one["subject"] == "markets"] == [True]
 
 

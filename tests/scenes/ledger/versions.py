@@ -12,7 +12,7 @@ from scenes.nodes.scene import Node, Scene
 from scenes.settlement.releases import with_contracts
 
 BY_NAME: Mapping[str, MatchingVersion] = {one.name: one for one in installed_contracts().values()}
-FIRST, SECOND = BY_NAME["matching/1"], BY_NAME["matching/2"]
+FIRST, SECOND = BY_NAME["matching/8"], BY_NAME["matching/9"]
 ONLY_FIRST = with_contracts(FIRST)
 
 

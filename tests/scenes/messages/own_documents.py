@@ -8,7 +8,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from adapters.mapping.rules import MappingFile
-from canonical.contracts import NEWEST
 from node.consortium.setup.settings import load_settings
 from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.sample_source import detect_source
@@ -16,7 +15,7 @@ from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
 from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
-from node.pipeline.tables.master_data import build_lookup
+from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.source import TableSource
 from node.reporting.inspection.store_reader import load_current_state
@@ -91,7 +90,7 @@ class Drafted:
         columns = [tuple(one.split("=", 1)) for one in given if one[0] != "@"]
         answers = [tuple(one[1:].rsplit("=", 1)) for one in ("@tax:(JP, JPY)=none", *given) if one[0] == "@"]
         self._known, source = (
-            build_lookup(_load_trial_state(), MANAGER, NEWEST),
+            MasterDataLookup(_load_trial_state(), MANAGER),
             detect_source(samples, fields, answers),
         )
         sample = TableSample(

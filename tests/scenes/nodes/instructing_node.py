@@ -43,8 +43,7 @@ def build_scene(folder: Path, funds: Iterable[str], contract: str = NEWEST, **ru
     """Build the scene, in which both sides send canonical messages."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED)
     node = scene.sp1
-    if contract >= "matching/4":
-        rules["agreeing"] = {"own_figures_first": False, **rules.get("agreeing", {})}
+    rules["agreeing"] = {"own_figures_first": False, **rules.get("agreeing", {})}
     node.network = founded(SERVED, contract, tuple(funds), {"replicas": 1}, **rules)
     node.clients = (
         *(

@@ -2,14 +2,17 @@
 
 import hashlib
 from collections.abc import Mapping
+from contextlib import AbstractContextManager
 from datetime import date
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from canonical.contracts import NEWEST
+from canonical import contracts
+from canonical.contracts import NEWEST, SPEAKING_FIRST
 from node.consortium.network.network_file import Network
 from node.consortium.setup.cards import build_card, sign_card
 from node.consortium.setup.genesis import create_signed_network
@@ -88,6 +91,12 @@ def network() -> Network:
     return founded(SERVED)
 
 
+def allow_earlier_versions() -> AbstractContextManager[object]:
+    """Let networks begin on every matching version, vote for it and read messages on it."""
+    # scripts/compare runs these helpers with the previous release too, which has no such limit.
+    return patch.object(contracts, "OLDEST_FOR_NEW_MESSAGES", "matching/1", create=True)
+
+
 def founded(
     served: Mapping[str, tuple[str, ...]],
     contract: str = NEWEST,
@@ -102,6 +111,8 @@ def founded(
     also: more accounts of INVESTOR's funds. plan: what else differs. until: when INVESTOR's delegations end.
     """
     cards = [build_card(sp, keys_of(sp, institutions), None) for sp, institutions in served.items()]
+    if contract not in SPEAKING_FIRST:
+        rules["agreeing"] = {"own_figures_first": False, **rules.get("agreeing", {})}
     codes = {BROKER: [{"code": "19999", "issuer": "TSE"}]}
     whole = {
         **PLAN,
@@ -117,7 +128,8 @@ def founded(
     founders = {sp: keys_of(sp).signing for sp in served}
     sign = partial(sign_card, network_name=whole["name"], identity=identity_of(INVESTOR), until=until)
     cards = [sign(card) if INVESTOR in card.delegations else card for card in cards]
-    return create_signed_network(whole, cards, [identity_of(BROKER), identity_of(RIVAL)], founders)
+    with allow_earlier_versions():
+        return create_signed_network(whole, cards, [identity_of(BROKER), identity_of(RIVAL)], founders)
 
 
 MT = {"format": "swift_mt", "mappings": "mt"}

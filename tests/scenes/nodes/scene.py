@@ -9,8 +9,8 @@ them with `async with running(scene)`, or with `two_hosts` in `standby_hosts.py`
 `node.arrives` takes a client's bytes, and `node.link.sent` lists every delivery. `custodians.py` has the
 settings of a custodian.
 
-- The network has the newest matching version and a new network's rules. Only a compatibility test names an
-  older version.
+- The network has the newest matching version and a new network's rules. A test of trades from before
+  matching/8 names their version, and uses the fixture `earlier_intake`.
 - If a client takes instructions, the firms start with complete SSIs, which settle every trade at JASDEC.
   `has_ssis=False` leaves them out.
 - Wait with `await scene.settled()`. It returns once all running nodes and standbys have applied the ledger,

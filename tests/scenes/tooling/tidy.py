@@ -23,7 +23,6 @@ PACKAGES = {
         "publishing",
         "trade_notes",
         "funds",
-        "compatibility",
         "terms",
         "writers",
         "tables",

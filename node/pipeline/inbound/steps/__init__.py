@@ -3,7 +3,7 @@
 Start here:
     rewrites                lists and runs all rewrites: each one's purpose, conditions and place in the order
     rewrite_types           what a rewrite declares, is given and returns
-    traits                  the conditions: facts about the sender, format, mapping and matching version
+    traits                  the conditions: facts about the sender, format and mapping
 
 Trades that were sent before:
     link_changes            applies the rows of a client's table to the trades that it sent before
@@ -25,9 +25,8 @@ Affirmations and consents:
     part_answers            reads the answer to one fund's copy of a change request as the answer to it
     withdrawal_answers      reads the answer to the cancellation with which the copy of a replacement begins
     restated_answers        reads a reply to a restated block as one to the messages whose funds it shows
-    affirmable              resolves the lines that a trust bank affirms; rejects a consent that leaves none
+    affirmable              resolves the lines that a trust bank affirms
     consent                 combines fund-by-fund consent to a change
-    agreed_block            restates the block along with a consent
     acceptances             marks whether an affirmation or consent is a decision
     resent_responses        tells a resent response from a new one; gives one without a reference its own
 

@@ -3,56 +3,24 @@
 import sqlite3
 from collections.abc import Callable, Collection
 
-from adapters.bounded_problem import build_problem
-from adapters.messages import CodedText
 from canonical.contracts.facade import account_key
 from canonical.message import (
-    AllocationResponse,
-    ChangeResponse,
-    InvestorCalculation,
-    Kind,
     Message,
     Role,
     TrustBankAffirmation,
     whole_reference,
 )
-from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from canonical.trade import FUNDS_MAX
 from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.generated_references import find_cited_parts
 from node.pipeline.history.sides import (
     find_message_records,
-    find_pending_change,
     find_sides_by_reference,
     has_history,
     iter_fund_lines,
-    load_side,
 )
 from node.pipeline.inbound.steps.consent import find_confirmation
-
-
-def check_consent(connection: sqlite3.Connection, submission: Submission) -> Problem | None:
-    """Reject a broker's bare consent to amended figures if a trust bank has to affirm them.
-
-    The consent would withdraw the broker's confirmations, and the trade could never be agreed again. A
-    replacing confirmation carries out the amendment too.
-    """
-    consent = submission.messages[0]
-    if not isinstance(consent, AllocationResponse | ChangeResponse) or not consent.agreed:
-        return None
-    if submission.sender != consent.broker.lei:
-        return None
-    for theirs in find_sides_by_reference(connection, pair_key(consent), Role.INVESTOR, consent.answers):
-        own = load_side(connection, theirs.other)
-        if own is None or all(one.source.kind is not Kind.TRUST_BANK_AFFIRMATION for one in own.words):
-            continue
-        change = find_pending_change(connection, theirs, own)
-        asked = change.messages if change is not None else ()
-        if any(isinstance(one, InvestorCalculation) and one.reference == consent.answers for one in asked):
-            text = CodedText("consent_needs_confirmation")
-            return build_problem(field="answers", value=consent.answers, rule=Rule.NOT_ALLOWED, text=text)
-    return None
 
 
 def with_agreed_parts(

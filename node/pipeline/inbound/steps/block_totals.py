@@ -13,13 +13,12 @@ from typing import NamedTuple
 
 from canonical.amounts import Price, plain, total
 from canonical.calculation.arithmetic import average_price
-from canonical.contracts.facade import Feature, Half, account_key, has_feature, is_sent_singly
+from canonical.contracts.facade import Half, account_key, is_sent_singly
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
 from canonical.rules.rounding import PriceRounding
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
-from node.pipeline.compatibility.known_fields import supports_bonds
 from node.pipeline.history.by_reference import has_funds, has_same_parties, pair_key
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.history.references import resolve_sent
@@ -40,14 +39,11 @@ class ConfirmedFund(NamedTuple):
     trade_date: date
 
 
-def with_summed_block(
-    connection: sqlite3.Connection, submission: Submission, contract: str | None
-) -> Submission:
+def with_summed_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
     """Return a broker's one-fund confirmation with the block summed over the funds of its trade.
 
-    If the other funds are already agreed, it begins a trade of its own; before matching/5 that takes a
-    message without the block's name. A fund of an agreed block that was stated whole gets no total.
-    A resend keeps its first block.
+    If the other funds are already agreed, it begins a trade of its own. A fund of an agreed block that was
+    stated whole gets no total. A resend keeps its first block.
     """
     notice, *others = submission.messages
     block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
@@ -58,30 +54,24 @@ def with_summed_block(
             return submission.model_copy(update={"messages": messages})
     halves = _sides_of_trade(connection, notice, block, notice.replaces)
     # The broker has stated the agreed block itself. A total of the funds on the way would take its place.
-    if has_feature(contract, Feature.DRAFTS) and _is_block_stated(connection, halves):
+    if _is_block_stated(connection, halves):
         funds = (message.model_copy(update={"block": None}) for message in others)
         return submission.model_copy(update={"messages": tuple(funds)})
     before = [fund for half in halves for fund in _on_ledger(connection, half)]
     known = [fund for fund in before if fund.reference != notice.replaces]
     own = list(_confirmed(submission.messages))
-    links = notice.links
     if {fund.account for fund in own}.isdisjoint(fund.account for fund in known):
-        if notice.replaces is None and any(half.agreed for half in halves):
-            if supports_bonds(contract):
-                known = _with_those_on_the_way(connection, notice, block, [])
-            else:
-                known, links = [], tuple(link for link in links if link != block)
-        else:
-            known = _with_those_on_the_way(connection, notice, block, known)
+        is_new_trade = notice.replaces is None and any(half.agreed for half in halves)
+        known = _with_those_on_the_way(connection, notice, block, [] if is_new_trade else known)
     else:  # the ledger reports it as a duplicate
         known = []
     whole = _sum(notice.block, [*known, *own])
     # A common price is amended fund by fund.
     if notice.replaces and len({fund.price for fund in before}) == 1:
         whole = whole.model_copy(update={"price": notice.block.price})
-    rewritten: list[Message] = [notice.model_copy(update={"block": whole, "links": links})]
+    rewritten: list[Message] = [notice.model_copy(update={"block": whole})]
     # Drop the block: affirming a confirmation that has one would affirm all of the block's funds.
-    rewritten += [message.model_copy(update={"block": None, "links": links}) for message in others]
+    rewritten += [message.model_copy(update={"block": None}) for message in others]
     return submission.model_copy(update={"messages": tuple(rewritten)})
 
 

@@ -75,12 +75,12 @@ def resolve_target(
 
 
 def rewrite_fund_correction(
-    connection: sqlite3.Connection, submission: Submission, *, each_alone: bool, is_known: bool
+    connection: sqlite3.Connection, submission: Submission, *, each_alone: bool
 ) -> Submission | Problem:
     """Rewrite a cancellation or replacement of one fund of a message for the ledger, or reject it.
 
     each_alone: the sender sends one message per fund and none for the block, so on the ledger all have the
-    first one's reference. is_known: every node supports cancelling one fund.
+    first one's reference.
     """
     first = submission.messages[0]
     name = first.cancels if isinstance(first, Cancellation) else first.replaces
@@ -99,7 +99,7 @@ def rewrite_fund_correction(
             whole, account = messages[0].reference, named[0] if accounts.count(named[0]) == 1 else None
     if not whole:
         return submission
-    if account is not None and is_known:
+    if account is not None:
         return submission.model_copy(
             update={"messages": _cancelling_one_fund(submission.messages, whole, account)}
         )

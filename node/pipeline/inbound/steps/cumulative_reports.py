@@ -15,12 +15,10 @@ from typing import NamedTuple
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
 from canonical.contracts.facade import (
-    Feature,
     Half,
     Values,
     contradict,
     format_block,
-    has_feature,
     is_rounding,
     link_text,
     links_of,
@@ -194,15 +192,11 @@ def _adds_nothing(parser: MessageParser, new: ExecutionNotice, before: BlockNoti
     """Return whether a report repeats its order's block, as last reported or as it is now booked.
 
     A value that it omits is no change. Nor is another venue, which is only that of a fill, unless the
-    matching version compares it or the calculation confirms from it.
+    calculation confirms from it.
     """
     rules = _find_rules(parser, new)
     stated, block = new.terms.model_dump(exclude_none=True), format_block(new.block)
-    if (
-        has_feature(parser.contract, Feature.BOOKED_VENUE)
-        and rules
-        and not rules.agreeing.confirm_by_calculation
-    ):
+    if rules and not rules.agreeing.confirm_by_calculation:
         stated.pop("venue", None)
     decimals = (rules or Rules()).average_price.decimals + (2 if new.terms.bond else 0)
     known, sent = [before.sent.terms], format_block(before.sent.block)

@@ -7,16 +7,14 @@ from typing import Final
 from adapters.clock import epoch_microseconds
 from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice
-from canonical.problems import Problem
 from canonical.submission import Submission
 from canonical.trade import OrderFormat
 from node.core.store.raw_table import StoredArrival
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.open_orders import OpenOrder, build_order_key
-from node.pipeline.compatibility.known_fields import fit_to_version
 from node.pipeline.history.message_state import MessageState, list_recent_echoes, record_message
 from node.pipeline.inbound.steps.cumulative_reports import find_changed_notice, is_correction
-from node.pipeline.terms.order_formats import choose_format, overrides
+from node.pipeline.terms.order_formats import choose_format, find_priced_formats, overrides
 
 _FORMATS: Final = "@order_formats"
 _HOUR: Final = 3_600_000_000  # microseconds
@@ -37,13 +35,13 @@ def with_earlier_format(
     parser: MessageParser,
     submission: Submission,
     echo: Mapping[str, str],
-) -> Submission | Problem:
+) -> Submission:
     """Choose a report's format among its own, that of the report that it corrects, and those of its fills."""
     report, *others = submission.messages
     if (
         not isinstance(report, ExecutionNotice)
         or others
-        or not (priced := parser.find_priced_formats(report))
+        or not (priced := find_priced_formats(parser.directory, report))
     ):
         return submission
     own, before = report.terms.order_format, find_changed_notice(connection, report, echo)
@@ -58,5 +56,4 @@ def with_earlier_format(
     if found is None or found is own or (own is OrderFormat.PRINCIPAL and not overrides(own, found, priced)):
         return submission
     report = report.model_copy(update={"terms": report.terms.model_copy(update={"order_format": found})})
-    messages, problems = fit_to_version((report,), parser.contract, parser.find_priced_formats)
-    return problems[0] if problems else submission.model_copy(update={"messages": messages})
+    return submission.model_copy(update={"messages": (report,)})

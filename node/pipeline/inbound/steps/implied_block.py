@@ -1,14 +1,14 @@
 """Derive the block of a broker that confirms each fund separately and sends or cites no execution notice.
 
 Without a block, confirmations pair only by a shared reference, which parties on different formats rarely
-have. So each message states the running total of the block's confirmations. From matching/8 on, one that
-names no block needs no total, since it is paired by its line.
+have. So each message states the running total of the block's confirmations. One that names no block
+needs no total, since it is paired by its line.
 """
 
 import sqlite3
 from decimal import Decimal
 
-from canonical.contracts.facade import Feature, Half, block_of, has_feature
+from canonical.contracts.facade import Half, block_of
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.message import Confirmation, ExecutionNotice, Role
 from canonical.submission import Submission
@@ -22,14 +22,12 @@ from node.pipeline.inbound.steps.block_totals import with_summed_block
 from node.pipeline.inbound.steps.unnamed_advice import find_confirmed_block, has_pending_advice, list_notices
 
 
-def with_implied_block(
-    connection: sqlite3.Connection, submission: Submission, contract: str | None
-) -> Submission:
+def with_implied_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
     """Add the implied block to a one-fund confirmation for which the broker sent no execution notice."""
     confirmation = submission.messages[0]
     if isinstance(confirmation, ExecutionNotice) and is_unnamed_advice(submission.messages):
         names = () if confirmation.replaces else find_confirmed_block(connection, confirmation)
-        return _add_links(submission, names) if has_feature(contract, Feature.LINES) else submission
+        return _add_links(submission, names)
     if (
         not isinstance(confirmation, Confirmation)
         or confirmation.block
@@ -55,19 +53,15 @@ def with_implied_block(
     if len(notices) == 1 and notices[0]:
         return _add_links(submission, notices[0])
     # Its block's name would keep it from all of them. Without one, the allocation with its line decides.
-    if block and notices and has_feature(contract, Feature.LINES):
+    if block and notices:
         links = tuple(one for one in confirmation.links if one != block)
         return submission.model_copy(update={"messages": (confirmation.model_copy(update={"links": links}),)})
-    if block is None and has_feature(contract, Feature.LINES) and not _had_notice(connection, confirmation):
+    if block is None and not _had_notice(connection, confirmation):
         return submission
-    return with_summed_block(
-        connection, submission.model_copy(update={"messages": (notice, confirmation)}), contract
-    )
+    return with_summed_block(connection, submission.model_copy(update={"messages": (notice, confirmation)}))
 
 
-def without_needless_total(
-    connection: sqlite3.Connection, submission: Submission, contract: str | None
-) -> Submission:
+def without_needless_total(connection: sqlite3.Connection, submission: Submission) -> Submission:
     """Drop the running total of an uncounted setr.027 that a reference pairs with a larger block.
 
     The total would differ from that block until the last fund. Without it, the trade is pending, and each
@@ -76,7 +70,7 @@ def without_needless_total(
     notice, confirmation = submission.messages[0], submission.messages[-1]
     if not isinstance(notice, ExecutionNotice) or not isinstance(confirmation, Confirmation):
         return submission
-    if has_feature(contract, Feature.LINES) and _is_total_needless(connection, notice):
+    if _is_total_needless(connection, notice):
         return submission.model_copy(update={"messages": (confirmation,)})
     return submission
 

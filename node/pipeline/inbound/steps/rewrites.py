@@ -14,7 +14,6 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from canonical.contracts.facade import Feature, has_feature
 from canonical.guest_ids import is_guest_id
 from canonical.message import ExecutionNotice
 from canonical.submission import Submission
@@ -26,12 +25,10 @@ from node.pipeline.guests.successor import with_cited_relationship
 from node.pipeline.history.short_references import expand_aliases
 from node.pipeline.inbound.steps.acceptances import mark_acceptances
 from node.pipeline.inbound.steps.affirmable import (
-    check_consent,
     with_agreed_parts,
     with_current_lines,
     with_first_issue,
 )
-from node.pipeline.inbound.steps.agreed_block import with_new_terms, with_own_block
 from node.pipeline.inbound.steps.block_names import with_block_names
 from node.pipeline.inbound.steps.block_totals import with_remaining_block
 from node.pipeline.inbound.steps.cancelled_corrections import with_earlier_cancelled
@@ -76,7 +73,7 @@ from node.pipeline.inbound.steps.rewrite_types import (
     RewriteResult,
 )
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
-from node.pipeline.inbound.steps.traits import Trait, attests_trades, find_traits
+from node.pipeline.inbound.steps.traits import Trait, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
@@ -86,7 +83,7 @@ def apply_rewrites(sent: RewriteContext) -> RewriteResult:
     submission = sent.ready.submission
     if sent.ready.is_resend:
         return submission
-    traits = find_traits(sent.client, sent.ready.name, sent.parser, has_ssis=sent.has_book(submission.sender))
+    traits = find_traits(sent.client, sent.ready.name, has_ssis=sent.has_book(submission.sender))
     for rewrite in select_rewrites(traits):
         meant = rewrite.apply(sent, submission)
         if not isinstance(meant, Submission):
@@ -142,23 +139,12 @@ def _answer_whole_request(sent: RewriteContext, submission: Submission) -> Rewri
     return answer_whole_request(sent.connection, sent.client.name, sent.ready, submission)
 
 
-def _check_consent(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return check_consent(sent.connection, submission) or submission
-
-
 def _combine_consent(sent: RewriteContext, submission: Submission) -> RewriteResult:
     return combine_consent(sent.connection, sent.client, sent.ready, submission)
 
 
 def _check_blockers(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    has_drafts = has_feature(sent.parser.contract, Feature.DRAFTS)
-    blocker = find_correction_blocker(
-        sent.connection,
-        submission,
-        cancels_consent=attests_trades(sent.parser.contract),
-        has_drafts=has_drafts,
-    )
-    return blocker or submission
+    return find_correction_blocker(sent.connection, submission) or submission
 
 
 def _check_repeated_date(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -166,8 +152,8 @@ def _check_repeated_date(sent: RewriteContext, submission: Submission) -> Rewrit
 
 
 def _correct_one_fund(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    each_alone, is_known = sent.client.sends_funds_alone(sent.ready.name), sent.parser.all_fields_known
-    return rewrite_fund_correction(sent.connection, submission, each_alone=each_alone, is_known=is_known)
+    each_alone = sent.client.sends_funds_alone(sent.ready.name)
+    return rewrite_fund_correction(sent.connection, submission, each_alone=each_alone)
 
 
 def _correct_rejected(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -180,9 +166,7 @@ def _correct_rejected(sent: RewriteContext, submission: Submission) -> RewriteRe
 def _add_implied_block(sent: RewriteContext, submission: Submission) -> RewriteResult:
     # Other formats link to an order or a notice; without any link, only the quantity can pair them.
     may_lack_one = sent.client.format.names_blocks_alike or not getattr(submission.messages[0], "links", ())
-    return (
-        with_implied_block(sent.connection, submission, sent.parser.contract) if may_lack_one else submission
-    )
+    return with_implied_block(sent.connection, submission) if may_lack_one else submission
 
 
 def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -300,7 +284,7 @@ REWRITES: Final = (
         "select_agreed_parts",
         "Point the affirmation of a generated confirmation at the agreed funds that it shows.",
         _select_agreed_parts,
-        when=(Trait.TRUST_BANK, Trait.SINCE_V6),
+        when=(Trait.TRUST_BANK,),
         after={"expand_aliases": "The generated confirmation is found by its full reference."},
     ),
     Rewrite(
@@ -342,7 +326,7 @@ REWRITES: Final = (
     ),
     Rewrite(
         "renumber_lines",
-        "Give an affirmed line the number that it now has in a matching version before 6.",
+        "Give an affirmed line the number that it has in a trade from before matching/6.",
         _with_store(with_current_lines),
         when=(Trait.TRUST_BANK,),
         after={
@@ -351,34 +335,10 @@ REWRITES: Final = (
         },
     ),
     Rewrite(
-        "check_consent",
-        "Reject a broker's bare consent to amended figures that a trust bank has to affirm.",
-        _check_consent,
-        when=(Trait.PARTY, Trait.BEFORE_V6),
-        after={"answer_whole_request": "Only a consent that cites the whole request is recognised."},
-    ),
-    Rewrite(
         "combine_consent",
         "Merge the responses for a change's funds into one, and wait while a fund's consent is missing.",
         _combine_consent,
         after={"add_affirmed_accounts": "The consents are counted by account."},
-    ),
-    Rewrite(
-        "add_own_block",
-        "Restate an investor's allocation with its consent, if the broker states no block.",
-        _with_store(with_own_block),
-        when=(Trait.BEFORE_V6,),
-        after={"combine_consent": "A consent with a block beside it would not wait for the other funds."},
-    ),
-    Rewrite(
-        "add_new_terms",
-        "Restate the sender's block with its consent to new terms, such as another settlement date.",
-        _with_store(with_new_terms),
-        when=(Trait.BEFORE_V6,),
-        after={
-            "combine_consent": "A consent with a block beside it would not wait for the other funds.",
-            "add_own_block": "Only one block is added, and that step's has the new terms and all funds.",
-        },
     ),
     # Corrections and cancellations
     Rewrite(
@@ -398,12 +358,12 @@ REWRITES: Final = (
         "cite_generated_version",
         "Point a change at the message that an action on the page has put in the place of the cited one.",
         _with_store(cite_generated_version),
-        when=(Trait.NOT_CUMULATIVE, Trait.SINCE_V6),
+        when=(Trait.NOT_CUMULATIVE,),
         after={"check_repeated_amendment": "It looks for the reused reference, which this step replaces."},
     ),
     Rewrite(
         "check_blockers",
-        "Reject a change that a pending request or a consent blocks, and say what to do first.",
+        "Reject a change that a consent blocks, and say what to do first.",
         _check_blockers,
         after={
             "cite_standing_version": "An amendment with a reused reference would pass as a resend.",
@@ -451,7 +411,6 @@ REWRITES: Final = (
         "add_implied_block",
         "Tie a one-fund confirmation and its broker's notice together, or else state its block's total.",
         _add_implied_block,
-        when=(Trait.ALL_FIELDS_KNOWN,),
         after={
             "link_block_names": "No total is needed if a link already leads to the investor's block.",
             "correct_rejected": "A correction that has just become a new message needs its block too.",
@@ -467,18 +426,16 @@ REWRITES: Final = (
         "mark_acceptances",
         "Mark whether an affirmation or a consent is a decision, or may be automatic.",
         _mark_acceptances,
-        when=(Trait.PARTY, Trait.ALL_FIELDS_KNOWN),
-        after={"add_new_terms": "It may turn a response into a consent, which is marked by another rule."},
+        when=(Trait.PARTY,),
     ),
     Rewrite(
         "apply_ssis",
         "Fill in the settlement details that a message omits from its sender's SSIs.",
         _apply_ssis,
-        when=(Trait.ALL_FIELDS_KNOWN, Trait.HAS_SSIS),
+        when=(Trait.HAS_SSIS,),
         after={
             "add_affirmed_accounts": "The affirmation of one fund gets only that fund's SSI.",
             "combine_consent": "A merged consent needs the SSIs of all its funds.",
-            "add_new_terms": "A restated allocation needs SSIs too.",
             "mark_acceptances": "A response's SSIs are shortened to the room that other marks leave.",
         },
     ),
@@ -565,7 +522,7 @@ REWRITES: Final = (
         "cancel_earlier_versions",
         "Let the cancellation of a correction also cancel what that corrects.",
         _with_store(with_earlier_cancelled),
-        when=(Trait.MAPPED_FORMAT, Trait.DRAFTS),
+        when=(Trait.MAPPED_FORMAT,),
         after={"cite_standing_version": "The version in force may be a correction, unlike the cited one."},
     ),
     Rewrite(

@@ -105,7 +105,7 @@ def add_ssi_to_notice(
         return submission
     if found is None or found.own is None or has_fund_ssis(connection, submission.sender):
         return submission
-    if found.own.chain is not None:  # such an SSI exists only from matching/6 on
+    if found.own.chain is not None:
         details = replace(notice.settlement or Settlement(), place=found.place, broker=found.own)
         return submission.model_copy(update={"messages": (replace(notice, settlement=details),)})
     fields = {"place": found.place, **found.own.model_dump()}

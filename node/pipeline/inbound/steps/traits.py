@@ -2,15 +2,12 @@
 
 from enum import StrEnum, auto
 
-from canonical.contracts import WITH_AGREED_TRADE
-from canonical.contracts.facade import Feature, has_feature
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 
 
 class Trait(StrEnum):
-    """A fact about a message's sender, format, mapping or matching version."""
+    """A fact about a message's sender, format or mapping."""
 
     # The sender
     PARTY = auto()  # a broker's or an asset manager's own client
@@ -29,16 +26,10 @@ class Trait(StrEnum):
     REUSED_REFERENCES = auto()  # an amendment may have the reference that it replaces
     LEGACY_UPLOAD = auto()  # a spreadsheet in which a repeated reference replaces the earlier trade
 
-    # The matching version
-    ALL_FIELDS_KNOWN = auto()  # from matching/3 on
-    BEFORE_V6 = auto()
-    SINCE_V6 = auto()
-    DRAFTS = auto()  # each firm has a draft of an agreed trade
 
-
-def find_traits(client: Client, mapping: str, parser: MessageParser, *, has_ssis: bool) -> frozenset[Trait]:
-    """Return the traits that hold now. A reload, a vote or an approved SSI may change them."""
-    form, contract = client.format, parser.contract
+def find_traits(client: Client, mapping: str, *, has_ssis: bool) -> frozenset[Trait]:
+    """Return the traits that hold now. A reload or an approved SSI may change them."""
+    form = client.format
     optional = {
         Trait.HAS_SSIS: has_ssis,
         Trait.MAPPED_FORMAT: not form.unmapped,
@@ -47,17 +38,9 @@ def find_traits(client: Client, mapping: str, parser: MessageParser, *, has_ssis
         Trait.SINGLE_FUNDS: form.names_blocks_alike or client.may_confirm_singly,
         Trait.REUSED_REFERENCES: may_reuse_reference(client, mapping),
         Trait.LEGACY_UPLOAD: client.restates(mapping),
-        Trait.ALL_FIELDS_KNOWN: parser.all_fields_known,
-        Trait.DRAFTS: has_feature(contract, Feature.DRAFTS),
     }
     alternatives = (
         Trait.TRUST_BANK if client.settings.drop_copy else Trait.PARTY,
         Trait.CUMULATIVE if client.is_cumulative(mapping) else Trait.NOT_CUMULATIVE,
-        Trait.SINCE_V6 if attests_trades(contract) else Trait.BEFORE_V6,
     )
     return frozenset((*alternatives, *(trait for trait, holds in optional.items() if holds)))
-
-
-def attests_trades(contract: str | None) -> bool:
-    """Return whether a matching version attests the agreed trade, as all do from matching/6 on."""
-    return (contract or "").partition(":")[0] in WITH_AGREED_TRADE

@@ -14,7 +14,7 @@ from scenes.nodes.network_setup import SERVED, founded, network
 from node.consortium.network.act import InstalledContracts, SetCalendar, SetMarket, decode_act, encode_act
 from node.consortium.network.act_descriptions import describe_act
 from node.consortium.network.faults import founding_faults
-from node.consortium.network.network_file import Network, copy_network
+from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.market_clocks import with_clocks
@@ -164,8 +164,6 @@ def test_a_new_network_begins_with_markets():
     whole = planned()
     assert list(founding_faults(whole)) == []
     assert whole.markets == (market("London", datetime.date(2026, 1, 1)),)
-    earlier = copy_network(whole, contract="matching/3")
-    assert any('write contract = "matching/4"' in fault for fault in founding_faults(earlier))
     assert any("there is no calendar LONDON" in fault for fault in founding_faults(planned(calendars=[])))
 
 

@@ -59,6 +59,7 @@ async def play(scene: Scene, script: list[tuple[str, bytes, str]], archivers: li
 
 
 @pytest.mark.parametrize(("seed", "contract"), [(0, "matching/1"), (1, "matching/4"), (2, "matching/5")])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_random_late_messages_have_the_same_results_and_answers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, seed: int, contract: str
 ):

@@ -66,15 +66,15 @@ def test_a_member_alone_decides_by_proposing(node: Daemon):
     assert "this release has no matching version matching/99" in refused(
         "propose", "contract", "matching/99", node.folder
     )
-    both = refused("propose", "contract", "matching/2", node.folder, "--from", "1", "--notice", "1")
+    both = refused("propose", "contract", "matching/8", node.folder, "--from", "1", "--notice", "1")
     assert "give either --from or --notice" in both
-    assert "in force from there on" in run_ok("propose", "contract", "matching/2", node.folder)
+    assert "in force from there on" in run_ok("propose", "contract", "matching/8", node.folder)
     found = as_data("network", "decisions", node.folder)
     *_, one = [one for one in found["decisions"] if one["kind"] == "activate_contract"]
     assert (one["state"], one["effective_from"]) == ("decided", one["said"][0]["position"] + 1)
-    assert found["contracts"][-1]["contract"].startswith("matching/2:")
+    assert found["contracts"][-1]["contract"].startswith("matching/8:")
     shown = run_ok("network", "decisions", node.folder)
-    for part in (one["id"][:12], "sp1 at", "matching/2", "stop_contract needs at least 1/3: 1 of 1"):
+    for part in (one["id"][:12], "sp1 at", "matching/8", "stop_contract needs at least 1/3: 1 of 1"):
         assert part in shown
 
 
@@ -82,8 +82,8 @@ def test_a_stop_shows_in_the_status_until_a_contract_is_activated(node: Daemon):
     run_ok("propose", "stop", node.folder, "--reason", "a trial")
     until(lambda: any("stopped all matching" in one for one in as_data("status", node.folder)["findings"]))
     assert yakujo("status", node.folder).returncode == 1
-    assert "name no position" in refused("propose", "contract", "matching/2", node.folder, "--notice", "5")
-    run_ok("propose", "contract", "matching/1", node.folder)
+    assert "name no position" in refused("propose", "contract", "matching/8", node.folder, "--notice", "5")
+    run_ok("propose", "contract", "matching/9", node.folder)
     until(lambda: not any("contracts" in one for one in as_data("status", node.folder)["findings"]))
 
 
@@ -115,12 +115,6 @@ def test_two_sides_agree_on_rules(node: Daemon, tmp_path: Path):
         f'broker = "{BROKER}"\ninvestor = "{MANAGER}"\nversion = 2\nfrom_trade_date = {TOMORROW}\n'
         "[rules]\nprovisional_after_seconds = 60\n"
     )
-    early = tmp_path / "early.toml"
-    early.write_text(document.read_text() + "agreeing = { own_figures_first = true }\n")
-    run_ok("propose", "contract", "matching/3", node.folder)
-    file, beside = tmp_path / "early.json", tmp_path / "early.document.json"
-    run_ok("propose", "rules", identity(node, MANAGER), early, *signing(node, MANAGER, file))
-    assert "needs matching/4" in refused("firm", "submit", file, node.folder, "--document", beside)
     for name in ("first", "second"):
         file, beside = tmp_path / f"{name}.json", tmp_path / f"{name}.document.json"
         run_ok("propose", "rules", identity(node, MANAGER), document, *signing(node, MANAGER, file))
@@ -251,13 +245,9 @@ def test_a_list_longer_than_an_entry_of_the_ledger_is_submitted_at_once(node: Da
 
 
 def test_a_market_is_adopted_by_its_files(node: Daemon):
-    """Once a matching version is chosen that knows markets."""
     files = CONF / "markets"
-    run_ok("propose", "contract", "matching/3", node.folder)
     run_ok("propose", "master-data", files / "calendar-london.toml", node.folder)
     london = ("propose", "master-data", files / "london.toml", node.folder)
-    assert "markets need matching/4: vote on it" in refused(*london)
-    run_ok("propose", "contract", "matching/4", node.folder)
     assert "market London for trades of GB" in run_ok(*london)
     assert "reminded at 18:00, 23:59 by the clock of Europe/London;" in run_ok(
         "network", "decisions", node.folder

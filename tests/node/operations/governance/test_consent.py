@@ -10,7 +10,6 @@ from scenes.messages.messages import fix
 from scenes.nodes.network_setup import BROKER, INVESTOR, identity_of, lei, network
 from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 
-from canonical.contracts import NEWEST
 from canonical.message import Role
 from canonical.rules import Rules
 from node.consortium.network.act import AdmitInstitution, AgreeRules, encode_act
@@ -57,12 +56,11 @@ def test_admitted_rules_replay_and_are_unsigned_until_both_firms_sign(later: Rul
     assert not list(list_unsigned_rules(state, "sp2"))
 
 
-def test_a_vote_for_matching_6_lists_the_amounts_without_a_currency():
+def test_a_vote_for_a_version_lists_the_amounts_without_a_currency():
     state = NetworkState(network())
     enact(state, admission(INVESTOR))
-    assert list_reading_warnings(state, "matching/5") == []
     assert "compare.fund.net: its amounts are in JPY" in "".join(
-        list_reading_warnings(state, "matching/6:ab")
+        list_reading_warnings(state, "matching/9:ab")
     )
 
 
@@ -149,17 +147,6 @@ def with_dollars(node: Daemon) -> Daemon:
     node.drop("broker-files", node.folder / "dollars.fix")
     until(lambda: as_data("trade", "list", node.folder))
     return node
-
-
-def test_a_return_to_a_version_that_ignores_an_open_trades_amount_is_refused(with_dollars: Daemon):
-    folder = with_dollars.folder
-    [trade] = as_data("trade", "list", folder)
-    text = run("propose", "contract", "matching/4", folder, code=2)
-    assert "matching/4 does not compare the settlement amount" in text
-    assert trade["broker_references"][0] in text
-    run("propose", "stop", folder)
-    assert f"Resume with {NEWEST}" in run("propose", "contract", "matching/4", folder, code=2)
-    run("propose", "contract", NEWEST, folder)
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ from scenes.ledger.forged_blocks import (
 )
 from scenes.messages.messages import block, file, report
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded, identity_of, keys_of, lei, network
+from scenes.nodes.network_setup import BROKER, INVESTOR, identity_of, keys_of, lei, network
 from scenes.nodes.scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running
 from scenes.stores.audits import audited, own
 
@@ -244,15 +244,14 @@ async def test_a_forged_block_is_shown_to_everybody(without_sp2: Scene, name: st
 async def test_a_security_is_known_as_soon_as_the_members_have_listed_it(scene: Scene):
     """No node has to be started again for it."""
     unknown = "JP3496400007"
-    for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5")  # later versions accept any ISIN
+    by_code = file(block("A-1", order="B-1")).replace(b"7203", b"9433")
     async with running(scene):
-        await scene.sp1.arrives("broker", report("B-1", isin=unknown))
+        await scene.sp2.arrives("investor", by_code)
         await scene.settled()
-        assert outcomes(scene.sp1) == []
+        assert outcomes(scene.sp2) == []
         listing = act(ListSecurities(securities=(Security(isin=unknown, japan_code="9433"),)))
         for node in (scene.sp1, scene.sp2):
             await publish_entries(scene, node, listing)
-        await scene.sp1.arrives("broker", report("B-2", isin=unknown))
+        await scene.sp2.arrives("investor", by_code.replace(b"A-1", b"A-2"))
         await scene.settled()
-        assert len(outcomes(scene.sp1)) == 1
+        assert len(outcomes(scene.sp2)) == 1

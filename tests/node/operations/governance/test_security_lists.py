@@ -11,7 +11,6 @@ from scenes.ledger.adopted_markets import calendars, market
 from scenes.ledger.governance_acts import enact
 from scenes.nodes.network_setup import SERVED, founded, network
 
-from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes
 from canonical.market import Cycle
 from canonical.rules import Rules
@@ -27,13 +26,11 @@ from node.consortium.network.act import (
     encode_act,
 )
 from node.consortium.network.act_descriptions import describe_act
-from node.consortium.network.faults import founding_faults
 from node.consortium.network.loader import read_network
 from node.consortium.network.network_file import Security, copy_network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml
-from node.core.rules.needed_version import find_version_problem
 from node.operations.governance.master_files import load_member_votes
 from node.operations.governance.master_lists import read_securities
 from node.pipeline.contracts.identity import contract_id
@@ -147,8 +144,6 @@ def test_a_network_file_holds_coupon_terms(tmp_path: Path):
     made = copy_network(network(), contract="matching/5", securities=(JGB,))
     write_toml(tmp_path / "network.toml", made)
     assert read_network(tmp_path / "network.toml").id == made.id
-    [fault] = founding_faults(copy_network(made, contract="matching/4"))
-    assert 'write contract = "matching/5"' in fault
 
 
 def test_a_security_without_terms_keeps_its_bytes():
@@ -187,16 +182,14 @@ def test_cycles_by_kind_wait_for_matching_5():
 
 
 @pytest.mark.parametrize(
-    ("document", "key"),
+    "document",
     [
-        ({"compare": {"bond": {"days_accrued": "EXCT"}}}, "compare.bond"),
-        ({"fees": [{"kind": "levy", "flat": 1, "threshold": 10000, "currency": "GBP"}]}, "fees[1].currency"),
+        {"compare": {"bond": {"days_accrued": "EXCT"}}},
+        {"fees": [{"kind": "levy", "flat": 1, "threshold": 10000, "currency": "GBP"}]},
     ],
 )
-def test_new_rules_wait_for_matching_5(document: dict[str, object], key: str):
+def test_new_rules_wait_for_matching_5(document: dict[str, object]):
     rules = Rules.model_validate(document)
-    assert f"rules.{key} needs matching/5" in (find_version_problem(rules, "matching/4") or "")
-    assert find_version_problem(rules, contract_id("matching/5")) is None
     known = network().relationships[0]
     newcomer = network().by_lei[known.investor].model_copy(update={"delegations": ()})
     act = AdmitInstitution(institution=newcomer, relationships=(known.model_copy(update={"rules": rules}),))
@@ -219,21 +212,18 @@ BILL = "US912797GK78"
 
 
 @pytest.mark.parametrize(
-    ("row", "contract", "before", "is_refused"),
+    ("row", "before", "is_refused"),
     [
-        (f"{BILL},,", NEWEST, "", True),
-        (f"{BILL},government_bond,", NEWEST, "", False),
-        ("JP3902900004,,8306", NEWEST, "", False),
-        (f"{BILL},,", "matching/4", "", False),
-        (f"{BILL},,", NEWEST, "proposed", False),
-        (f"{BILL},,", NEWEST, "listed", False),
+        (f"{BILL},,", "", True),
+        (f"{BILL},government_bond,", "", False),
+        ("JP3902900004,,8306", "", False),
+        (f"{BILL},,", "proposed", False),
+        (f"{BILL},,", "listed", False),
     ],
 )
-def test_a_security_that_may_be_a_bill_is_proposed_only_with_its_kind(
-    tmp_path, row, contract, before, is_refused
-):
+def test_a_security_that_may_be_a_bill_is_proposed_only_with_its_kind(tmp_path, row, before, is_refused):
     made, bare = (
-        NetworkState(founded(SERVED, contract=contract)),
+        NetworkState(network()),
         ListSecurities(securities=(Security(isin=BILL),)),
     )
     if before == "proposed":

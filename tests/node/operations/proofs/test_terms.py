@@ -132,6 +132,7 @@ async def test_a_firm_that_joined_later_is_known_by_the_votes(
         assert run_verify(scene.sp1, proof | change)[0] == 1
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_an_earlier_version_attests_no_terms(tmp_path: Path):
     async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/5")) as scene:
         await send_trade(scene, 1)

@@ -140,11 +140,6 @@ def test_a_london_ticker_is_found_with_or_without_its_dot(tmp_path):
     assert state.securities.find_terms("GB0007980591").kind == "share"
 
 
-def test_an_earlier_matching_version_still_needs_the_vote(tmp_path):
-    load(tmp_path, VENDOR)
-    assert identify(state_of(tmp_path, "matching/5"), f"48={KDDI}|22=4|15=JPY") == "unknown_instrument"
-
-
 def test_uploads_and_the_page_know_imported_securities(vendor):
     known = MasterDataLookup(vendor, INVESTOR)
     assert [known.security(one) for one in ("9433", "APPLE INC", "BMMV2K8", "APC")] == [

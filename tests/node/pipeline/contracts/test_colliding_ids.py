@@ -87,6 +87,7 @@ def assert_as_if_alone(scene: Scene) -> None:
 
 
 @pytest.mark.parametrize(("contract", "workers"), [("matching/1", 0), ("matching/3", 1), ("matching/5", 2)])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_both_relationships_are_matched_and_answered_as_without_a_collision(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, contract: str, workers: int
 ):
@@ -109,6 +110,7 @@ async def test_both_relationships_are_matched_and_answered_as_without_a_collisio
 
 
 @pytest.mark.parametrize("workers", [0, 1, 2])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_halves_that_collide_within_one_block_are_kept_apart(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int
 ):
@@ -130,6 +132,7 @@ async def test_halves_that_collide_within_one_block_are_kept_apart(
     assert scene.sp1.rows("SELECT COUNT(DISTINCT trade) FROM outcome WHERE status = 'MAGR'") == [(4,)]
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_colliding_trades_are_archived_recalled_and_audited(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -156,6 +159,7 @@ async def test_colliding_trades_are_archived_recalled_and_audited(
     assert (await audit(scene.sp1.folder / STORE_FILE, scene.sp1.network, keys)).findings == ()
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_each_firm_finds_its_own_trade_and_notes_and_an_operator_must_choose(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -195,6 +199,7 @@ async def test_each_firm_finds_its_own_trade_and_notes_and_an_operator_must_choo
             assert (len(traced.messages), len(traced.people)) == (2, notes)
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_broker_instructs_both_trades_under_different_references(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

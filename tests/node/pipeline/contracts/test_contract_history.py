@@ -45,7 +45,7 @@ async def history(scene: Scene) -> None:
     await send_trade(scene, 4)
     await vote(scene, activate(), "sp2", "sp3")
     await scene.settled()
-    assert names(scene.sp1) == [f"matching/{n}" for n in (1, 1, 2, 2, 1, 1, 2, 2)]
+    assert names(scene.sp1) == [f"matching/{n}" for n in (8, 8, 9, 9, 8, 8, 9, 9)]
 
 
 async def test_a_restored_node_decides_history_as_it_was_decided(scene: Scene):

@@ -42,7 +42,7 @@ async def test_another_contract_decides_from_where_the_vote_was_complete(scene: 
         await send_trade(scene, 1)
         await vote(scene, activate(), "sp1", "sp2")
         await send_trade(scene, 2)
-        assert names(scene.sp1) == ["matching/1", "matching/1", "matching/2", "matching/2"]
+        assert names(scene.sp1) == ["matching/8", "matching/8", "matching/9", "matching/9"]
         assert contracts(scene.sp1) == contracts(scene.sp2)
         assert finality(scene.sp1) == finality(scene.sp2) == ["final"] * 4
         assert kinds(scene.sp1, "broker") == ["receipt", "agreed"] * 2
@@ -59,7 +59,7 @@ async def test_a_contract_begins_at_the_position_that_the_vote_names(scene: Scen
         since = scene.sp1.head().size + 40
         await vote(scene, activate(since=since), "sp1", "sp2")
         number = 0
-        while scene.sp1.head().size < since or "matching/2" not in names(scene.sp1):
+        while scene.sp1.head().size < since or "matching/9" not in names(scene.sp1):
             await send_trade(scene, number := number + 1)
         assert {name for _, name in contracts(scene.sp1)} == {FIRST.id, SECOND.id}
         assert all((name == SECOND.id) == (position >= since) for position, name in contracts(scene.sp1))
@@ -80,7 +80,7 @@ async def test_nobody_activates_what_others_lack(scene: Scene):
         await vote(scene, activate(), "sp1", "sp3")
         assert len(faults(scene.sp1)) == 1
         await send_trade(scene, 1)
-        assert names(scene.sp1) == ["matching/2"] * 2
+        assert names(scene.sp1) == ["matching/9"] * 2
 
 
 async def test_a_node_that_lacks_the_contract_halts_and_takes_up_by_itself(scene: Scene):
@@ -91,8 +91,8 @@ async def test_a_node_that_lacks_the_contract_halts_and_takes_up_by_itself(scene
         await vote(scene, activate(), "sp1", "sp3")
         await send_trade(scene, 2)
         await send_trade(scene, 3)
-        assert names(scene.sp1) == ["matching/1"] * 2 + ["matching/2"] * 4
-        assert names(scene.sp2) == ["matching/1"] * 2
+        assert names(scene.sp1) == ["matching/8"] * 2 + ["matching/9"] * 4
+        assert names(scene.sp2) == ["matching/8"] * 2
         assert waiting(scene.sp2) == [position for position, _ in contracts(scene.sp1)[2:]]
         assert public_state(scene.sp2) == public_state(scene.sp1)
         assert SECOND.id in scene.sp2.alarms()["contract/missing"]
@@ -156,7 +156,7 @@ async def test_a_stop_holds_everything_until_a_contract_is_activated(scene: Scen
         await send_trade(scene, 2)
         await restarted(scene.sp1)
         for node in (scene.sp1, scene.sp2):
-            assert names(node) == ["matching/1"] * 2
+            assert names(node) == ["matching/8"] * 2
             assert len(waiting(node)) == 2
             assert "stopped all matching" in node.alarms()["contract/stopped"]
         assert kinds(scene.sp1, "broker") == ["receipt", "agreed"]
@@ -165,7 +165,7 @@ async def test_a_stop_holds_everything_until_a_contract_is_activated(scene: Scen
         await vote(scene, activate(), "sp1", "sp2")
         await send_trade(scene, 3)
         for node in (scene.sp1, scene.sp2):
-            assert names(node) == ["matching/1"] * 2 + ["matching/2"] * 4
+            assert names(node) == ["matching/8"] * 2 + ["matching/9"] * 4
             assert node.alarms() == {}
             assert finality(node) == ["final"] * 6
         assert read(scene.sp1) == read(scene.sp2)

@@ -60,7 +60,7 @@ async def test_a_node_that_lacks_a_contract_says_which(scene: Scene, capsys: pyt
             assert "2 submissions are waiting for matching" in told
             print_timeline(make_console(), trace(view, "A-2"), MarketClock("Asia/Tokyo"))
             assert "on its way to the ledger, or not decided yet" in capsys.readouterr().out
-            with pytest.raises(TraceNotFoundError, match="this node lacks matching version matching/2"):
+            with pytest.raises(TraceNotFoundError, match="this node lacks matching version matching/9"):
                 trace(view, "report 2")
         await restarted(scene.sp2, make_handlers=build_handlers)
         await scene.settled()

@@ -109,6 +109,7 @@ async def test_words_that_make_no_sense_stop_nobody(scene: Scene, name: str):
         assert scene.sp3.alarms() == {}
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_kind_that_the_matching_version_does_not_know_stops_nobody(scene: Scene, monkeypatch):
     """Nodes of earlier releases cannot read it: the others skip it alike."""
     found_on("matching/1", scene, monkeypatch)

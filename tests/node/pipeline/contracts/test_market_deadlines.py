@@ -79,6 +79,7 @@ async def test_a_london_trade_is_reminded_by_the_clock_of_london(tmp_path: Path)
 
 
 @pytest.mark.parametrize(("contract", "has_reminders"), [("matching/7", False), ("matching/8", True)])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_day_with_trading_but_no_settlement(tmp_path: Path, contract, has_reminders):
     """The calendar closes the trade date, as New York's does on Veterans Day."""
     london = next(one for one in calendars() if one.name == "LONDON")

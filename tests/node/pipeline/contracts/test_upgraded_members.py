@@ -1,4 +1,4 @@
-"""Three members of each release since 0.4.0 upgrade, and vote for matching/6 and 7. Their trades go on."""
+"""Three members of each release since 0.4.0 upgrade, and vote for matching/8 and 9. Their trades go on."""
 
 import json
 from pathlib import Path
@@ -38,7 +38,7 @@ async def unpack_members(archive: Path, folder: Path) -> Scene:
 
 def list_new_statuses(node: Node) -> list[str]:
     query = """SELECT trade, status FROM outcome JOIN decided USING (position)
-        WHERE trade IS NOT NULL AND contract > 'matching/6' AND finality = 'final' ORDER BY position"""
+        WHERE trade IS NOT NULL AND contract > 'matching/8' AND finality = 'final' ORDER BY position"""
     return sorted(dict(node.rows(query)).values())
 
 
@@ -48,7 +48,7 @@ def list_new_statuses(node: Node) -> list[str]:
 async def test_all_trades_go_on_and_no_instruction_repeats(archive: Path, tmp_path: Path):
     async with running(await unpack_members(archive, tmp_path)) as scene:
         await finalize_all(scene)
-        await vote(scene, activate(BY_NAME["matching/6"]), "sp1", "sp3")
+        await vote(scene, activate(BY_NAME["matching/8"]), "sp1", "sp3")
         assert [node.link.sent for node in scene.nodes.values()] == [[], [], []]
 
         await send(scene, "AS J", trades.SETTLED, trades.UNTOUCHED)  # duplicates
@@ -56,9 +56,9 @@ async def test_all_trades_go_on_and_no_instruction_repeats(archive: Path, tmp_pa
         await send(scene, "J", *CANCELLED, action=CANCEL)
         assert list_instructions(scene.sp1) == list_instructions(scene.sp2) == [], "nobody has consented"
 
-        await send(scene, "J", trades.MISMATCHED, action=REPLACE)  # agreed under version 6
+        await send(scene, "J", trades.MISMATCHED, action=REPLACE)  # agreed under version 8
         sent = [list(node.link.sent) for node in scene.nodes.values()]
-        await vote(scene, activate(BY_NAME["matching/7"]), "sp1", "sp3")
+        await vote(scene, activate(BY_NAME["matching/9"]), "sp1", "sp3")
         assert [node.link.sent for node in scene.nodes.values()] == sent
 
         await send(scene, "J", *AMENDED, trades.REQUESTED, action=REPLACE, commission=7)

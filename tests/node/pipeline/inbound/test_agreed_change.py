@@ -112,15 +112,8 @@ async def test_a_request_to_cancel_one_confirmation_names_its_fund(scene: Scene)
         assert "C-4 was sent as a new confirmation" in read_last_answer(scene.sp2, "investor")
 
 
-@pytest.mark.parametrize(
-    ("contract", "node", "client", "text"),
-    [
-        ("matching/7", "sp1", "broker", "the trade stays agreed; to cancel the trade"),
-        ("matching/8", "sp2", "investor", "the request cancels fund F2"),
-    ],
-)
-async def test_cancelling_a_pending_amendment_says_what_it_does(tmp_path: Path, contract, node, client, text):
-    async with running(two_nodes(tmp_path, MemoryLedger(), contract=contract)) as scene:
+async def test_cancelling_a_pending_amendment_says_what_it_does(tmp_path: Path):
+    async with running(two_nodes(tmp_path, MemoryLedger())) as scene:
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         for raw in (
             confirmation("C-1", "F1", 20000, 56910),
@@ -130,7 +123,7 @@ async def test_cancelling_a_pending_amendment_says_what_it_does(tmp_path: Path, 
         ):
             await scene.sp1.arrives("broker", raw)
             await scene.settled()
-        assert text in read_last_answer(scene.nodes[node], client)
+        assert "the request cancels fund F2" in read_last_answer(scene.sp2, "investor")
 
 
 async def test_a_late_cancellation_says_that_the_trade_is_cancelled(scene: Scene):
@@ -144,6 +137,7 @@ async def test_a_late_cancellation_says_that_the_trade_is_cancelled(scene: Scene
         assert scene.sp1.rows("SELECT reference FROM refused") == []
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_an_affirmed_confirmation_without_a_block_awaits_the_allocation(tmp_path: Path):
     """From matching/8 on, it is agreed without one."""
     async with running(build_scene(tmp_path, "AB", "matching/7")) as scene:

@@ -1,6 +1,6 @@
 """Conversations on FIX about bonds, pence and second currencies: tests/golden/bond_talks.
 
-They are written like those in tests/golden/fix_talks, and played on matching/5.
+They are written like those in tests/golden/fix_talks.
 """
 
 from pathlib import Path

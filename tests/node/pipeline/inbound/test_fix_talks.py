@@ -16,15 +16,7 @@ from scenes.trading.scripted_conversations import ScriptedConversation, failures
 from canonical.contracts import NEWEST
 
 FOLDER = Path(__file__).parents[3] / "golden" / "fix_talks"
-BEFORE_BONDS = FOLDER / "settled-in-another-currency.talk"
-PATHS = sorted(set(FOLDER.glob("*.talk")) - {BEFORE_BONDS})
-BEFORE_MATCHING8 = {  # they expect a rejection or a tie that matching/8 no longer has
-    "affirmed-too-late",
-    "confirmation-of-one-account-corrected-again",
-    "corrected-before-the-other-side-speaks",
-    "refused-then-affirmed",
-    "request-for-a-change-corrected",
-}
+PATHS = sorted(FOLDER.glob("*.talk"))
 CLIENTS = {
     "broker": ("sp1", "broker"),
     "manager": ("sp2", "fix"),
@@ -52,7 +44,6 @@ async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     decided, scene = decide_twice(monkeypatch), scene_of(tmp_path)
     scene.sp1.make_workers = scene.sp2.make_workers = build_worker_factory(2, reads=True)
     talks = [ScriptedConversation(path, number) for number, path in enumerate(PATHS)]
-    talks = [one for one in talks if one.path.stem not in BEFORE_MATCHING8]
     async with running(scene):
         failures = await failures_of(scene, talks, CLIENTS)
     assert failures == {}
@@ -60,27 +51,9 @@ async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     assert decided.slow_queries() == {}
 
 
-async def test_an_older_network_rejects_a_second_currency(tmp_path: Path):
-    async with running(scene_of(tmp_path, "matching/4")) as scene:
-        assert await failures_of(scene, [ScriptedConversation(BEFORE_BONDS, 0)], CLIENTS) == {}
-
-
 async def test_an_execution_and_its_report_are_corrected_separately(tmp_path: Path):
     talks = [ScriptedConversation(one, n) for n, one in enumerate(sorted(FOLDER.glob("matching6/*.talk")))]
     async with running(scene_of(tmp_path, NEWEST)) as scene:
-        assert await failures_of(scene, talks, CLIENTS) == {}
-
-
-@pytest.mark.parametrize(
-    ("contract", "paths"),
-    [
-        ("matching/7", [one for one in PATHS if one.stem in BEFORE_MATCHING8]),
-        (NEWEST, sorted(FOLDER.glob("matching8/*.talk"))),
-    ],
-)
-async def test_conversations_that_depend_on_the_version(tmp_path: Path, contract: str, paths: list[Path]):
-    talks = [ScriptedConversation(path, number) for number, path in enumerate(paths)]
-    async with running(scene_of(tmp_path, contract)) as scene:
         assert await failures_of(scene, talks, CLIENTS) == {}
 
 

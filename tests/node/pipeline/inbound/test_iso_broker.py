@@ -299,6 +299,7 @@ async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
 
 
 @pytest.mark.parametrize("cancels", ["K1-0", "K1-2"])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_correction_before_consent_is_rejected_with_advice_that_works(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cancels: str
 ):

@@ -26,7 +26,7 @@ from canonical.encoding import canonical_bytes
 from node.consortium.setup.package_data import shared_folder
 from node.core.store import decrypted_table
 from node.pipeline.clients.client import Client
-from node.pipeline.compatibility.known_fields import has_unsupported_fields
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 from node.workflow.trade_actions.amendments import DATE_FIELD, build_figure_form
 from node.workflow.trade_actions.party_state import load_party_state
 
@@ -167,20 +167,6 @@ async def test_an_unclear_format_is_rejected_at_its_cell(tmp_path: Path):
 
 
 AMOUNTS = {"手数料": "39837|11382", "消費税": "3983|1138", "受渡金額": "56953820|28467520"}
-BEFORE_7 = {
-    "common to all funds": (ALGORITHMIC, report("847=1"), rows(明細執行区分="アルゴ")),
-    "without a tariff": (AT_10_BP, report(), rows(執行区分="プログラム", 明細執行区分="|通常")),
-    "with amounts": (*STATED["in AKs"][:3], rows(明細執行区分="裁量|アルゴ", **AMOUNTS)),
-    "with a tariff": ([], report(), rows(明細執行区分="|アルゴ")),
-}
-
-
-@pytest.mark.parametrize("case", BEFORE_7)
-async def test_version_6_gets_only_a_blocks_format(tmp_path: Path, case: str):
-    scene = scene_of(tmp_path, {"discretionary": "0.0007", "algorithmic": "0.0004"}, contract="matching/6")
-    nets, *steps = BEFORE_7[case]
-    assert await play(scene, steps) == nets, delivered(scene, "investor")[-1:]
-    assert nets or re.search("3,明細執行区分,アルゴ.*needs matching/7", delivered(scene, "investor")[-1])
 
 
 async def test_a_program_trade_in_iso_20022(tmp_path: Path):

@@ -218,6 +218,7 @@ async def test_a_change_of_a_working_order_is_rejected_once_it_is_confirmed(tmp_
 
 
 @pytest.mark.parametrize(("is_reported", "contract"), [(False, NEWEST), (True, "matching/7")])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_bust_that_cannot_reach_an_agreed_trade_is_rejected_with_its_remedy(
     tmp_path, is_reported, contract
 ):
@@ -362,6 +363,7 @@ async def test_reports_that_separate_again_are_listed_as_two_trades(tmp_path):
         ]
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_open_reports_follow_the_vote_for_version_7(tmp_path):
     firms = Firms(tmp_path, contract="matching/6")
     scene: Scene = firms.scene

@@ -6,7 +6,7 @@ import re
 import pytest
 from scenes.messages.iso_messages import fund
 from scenes.messages.mt_messages import affirmation, allocation, cancelled, confirmation, list_mt_deliveries
-from scenes.messages.native_messages import list_delivered_texts, statuses
+from scenes.messages.native_messages import statuses
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, OPEN_FIGURES, SERVED, client, founded
 from scenes.nodes.scene import running, two_nodes
@@ -80,16 +80,6 @@ async def test_a_managers_counted_funds_without_a_block_name_match_the_brokers_b
         await send(scene, scene.sp1, "iso", fund(1, "B"), fund(2, "B"))
         await send(scene, scene.sp2, "iso", *(unnamed(one, "A", is_counted=True) for one in (1, 2)))
         await until(lambda: "MAGR" in statuses(scene.sp1))
-
-
-async def test_version_7_rejects_funds_without_a_block_name(tmp_path):
-    scene = build_scene(tmp_path, "matching/7")
-    async with running(scene):
-        await send(scene, scene.sp1, "iso", unnamed(1, "B"))
-        await send(scene, scene.sp2, "iso", unnamed(1, "A", is_counted=True))
-        for node in (scene.sp1, scene.sp2):
-            [answer] = list_delivered_texts(node, "iso")
-            assert re.search(r"(?s)BlckId.*needs matching/8", answer)
 
 
 async def test_a_new_mt515_may_name_the_cancelled_one(tmp_path):

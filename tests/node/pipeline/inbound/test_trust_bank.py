@@ -191,17 +191,12 @@ async def test_a_trust_bank_affirms_and_receives_only_its_own_funds(tmp_path: Pa
 
 
 async def test_a_trust_bank_can_only_affirm_or_refuse(tmp_path: Path):
-    """Nor can an older matching version take its affirmation for the asset manager's."""
-    for contract, word, text in (
-        (NEWEST, "CALC", "can only affirm or reject"),
-        ("matching/2", "AFFI", "does not support affirmation by a trust bank"),
-    ):
-        async with running(scene_of(tmp_path / contract[-1], contract)) as scene:
-            await scene.sp1.arrives("broker", report("B-1"))
-            await scene.settled()
-            await scene.sp2.arrives("bank", response("T-1", word, ExctgPtyTxId="B-1"))
-            await scene.settled()
-            assert text in list_delivered_texts(scene.sp2, "bank")[-1]
+    async with running(scene_of(tmp_path)) as scene:
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("bank", response("T-1", "CALC", ExctgPtyTxId="B-1"))
+        await scene.settled()
+        assert "can only affirm or reject" in list_delivered_texts(scene.sp2, "bank")[-1]
 
 
 def test_an_affirming_trust_bank_must_belong_to_an_asset_manager():

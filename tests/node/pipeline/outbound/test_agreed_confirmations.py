@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from lxml import html
 from scenes.messages.messages import fix
-from scenes.messages.native_messages import list_delivered_texts, statuses
+from scenes.messages.native_messages import statuses
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scenes.nodes.scene import Scene, in_folder, running
@@ -25,8 +25,6 @@ from canonical.encoding import canonical_bytes
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
 from node.web.api.trades import load_trade_details
-from node.workflow.trade_actions.offers import build_actions
-from node.workflow.trade_actions.party_state import load_party_state
 
 CANONICAL = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}
 COPIES = {"fix": "AK", "mt": "MT518", "iso": "setr.027", "investor": "confirmation"}
@@ -178,30 +176,6 @@ async def test_new_figures_under_the_brokers_old_reference_can_be_affirmed(tmp_p
         assert_booked(scene, [100_010], [200_021])
         await send(scene, "investor", F1, fund("F2", 200, 22), calculation="K2", replaces="K1")
         assert_booked(scene, [100_010], [200_022])
-        await affirm_book(scene)
-        assert statuses(scene.sp2)[-1] == "MAGR"
-
-
-async def test_an_amendment_is_affirmed_once_the_broker_confirms_it(tmp_path: Path):
-    amended = F1, fund("F2", 200, 25)
-    async with running(scene_of(tmp_path, "matching/5", agreeing=AFFIRMING)) as scene:
-        await send(scene, "broker", F1, F2, confirmation="C1")
-        await send(scene, "investor", F1, F2, calculation="K1")
-        await affirm_book(scene)
-        await send(scene, "investor", *amended, calculation="K2", replaces="K1")
-        await send(scene, "broker", change_response="R1", answers="K2", agreed=True)
-        assert "replace your confirmation" in list_delivered_texts(scene.sp1, "broker")[-1]
-        assert statuses(scene.sp2)[-1] == "CREQ"
-        [(trade,)] = scene.sp1.rows("SELECT trade FROM outcome WHERE status = 'CREQ'")
-        with open_reader(scene.sp1) as view:
-            state = load_party_state(view, BROKER, trade)
-        assert state is not None
-        [[replacement]] = build_actions(state)[0].groups  # of the page's Consent
-        assert (replacement.kind, replacement.replaces) == ("confirmation", "C1")
-        await scene.sp1.arrives("broker", b'{"messages": [%b]}' % canonical_bytes(replacement))
-        await scene.settled()
-        assert statuses(scene.sp2)[-1] == "PEND"
-        assert_booked(scene, [100_010], [200_025])
         await affirm_book(scene)
         assert statuses(scene.sp2)[-1] == "MAGR"
 

@@ -108,10 +108,3 @@ async def test_no_commission_is_copied_before_the_broker_has_stated_its_figures(
         figures = "78=1|79=F1|80=300|12=3|13=3|154=3003|"
         copy = await copy_of(scene, scene.sp2, allocation("J2", SEDOL, figures).replace("626=2", "626=1"))
         assert tags(copy, 55, 48, 12, 154) == "55=BP 48=0798059"
-
-
-async def test_an_earlier_matching_version_gets_no_new_field(tmp_path: Path):
-    """Members of release 0.6.0 would skip the whole submission."""
-    async with running(scene_of(tmp_path, contract="matching/6")) as scene:
-        copy = await copy_of(scene, scene.sp2, allocation("J1", CUSIP))
-        assert tags(copy, 55, 48, 22, 12) == f"55=[N/A] 48={APPLE} 22=4"

@@ -19,7 +19,6 @@ def fix(
     source: int = 2,
     more: str = "",
     sender: str | Client = "fix",
-    version: str = "matching/5",
     **head: str,
 ) -> Message:
     """Read a J. parties: each as "role BIC account"."""
@@ -28,14 +27,10 @@ def fix(
         for role, bic, *account in map(str.split, parties)
     )
     group = f"85=1|165={source}|787=S|781={len(parties)}|{chain}" if parties else ""
-    return read(
-        sender, allocation("6=2", f"154=2000000|{more}|{group}", **head), version
-    ).submission.messages[-1]
+    return read(sender, allocation("6=2", f"154=2000000|{more}|{group}", **head)).submission.messages[-1]
 
 
-def mt(
-    *parties: str, trade: str = "", settlement: str = "SETR//TRAD", version: str = "matching/5"
-) -> Message:
+def mt(*parties: str, trade: str = "", settlement: str = "SETR//TRAD") -> Message:
     """Read an MT515. parties: each as "qualifier BIC account"."""
     lines = [f":22F::{one}" for one in settlement.split()]
     for name, bic, *account in map(str.split, (*(parties or ["DEAG AGNTJPJT"]), "PSET JJSDJPJT")):
@@ -47,10 +42,10 @@ def mt(
         ]
     text = MT515[: MT515.index(":22F::SETR")] + "\r\n".join([*lines, MT515[MT515.index(":16R:AMT") :]])
     text = text.replace("FUND-0071", "F1").replace("PRIC//AVER", trade or "PRIC//AVER")
-    return read("mt-broker", text.encode(), version).submission.messages[-1]
+    return read("mt-broker", text.encode()).submission.messages[-1]
 
 
-def iso(*parties: str, parameters: str = "", version: str = "matching/5") -> Message:
+def iso(*parties: str, parameters: str = "") -> Message:
     """Read an asset manager's setr.027. parties: each as "BIC account"."""
     chain = "".join(
         f"<Pty{n}><Id><AnyBIC>{bic}</AnyBIC></Id>"
@@ -59,7 +54,7 @@ def iso(*parties: str, parameters: str = "", version: str = "matching/5") -> Mes
     )
     text = f"<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp>{parameters}</SttlmParams>"
     text += f"<RcvgSttlmPties>{chain}</RcvgSttlmPties>" if chain else ""
-    return read("iso", text_of(settlement=text).encode(), version).submission.messages[-1]
+    return read("iso", text_of(settlement=text).encode()).submission.messages[-1]
 
 
 def with_own_mapping(settings, folder: Path, name: str, text: str) -> Client:

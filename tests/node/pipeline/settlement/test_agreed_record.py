@@ -69,6 +69,7 @@ async def test_figures_that_an_affirmation_has_overridden_are_not_instructed(tmp
 
 
 @pytest.mark.parametrize("contract", ["matching/1", "matching/5"])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_an_amendment_replaces_only_the_instructions_that_it_changes(tmp_path: Path, contract: str):
     async with running(build_scene(tmp_path, "AB", contract)) as scene:
         books = CustodianBooks(scene)

@@ -56,6 +56,7 @@ async def test_instructions_follow_the_changes(tmp_path: Path, name: str):
 @pytest.mark.parametrize(
     ("version", "agreed", "cancelled"), [(6, True, "J"), (6, False, "J"), (6, True, "KL"), (5, True, "J")]
 )
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_rebooked_trade_waits_for_the_cancellation(
     tmp_path: Path, version: int, cancelled: str, *, agreed: bool
 ):

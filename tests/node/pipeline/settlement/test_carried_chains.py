@@ -1,16 +1,16 @@
-"""From matching/6 on, chains and conditions reach copies and instructions."""
+"""Chains and conditions reach copies and instructions."""
 
 import re
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 
 import pytest
-import stated_messages
 from instruction_samples import assert_valid, instruction
 from scenes.messages.client_reading import read
 from scenes.messages.mapping_scene import TESTS
 from scenes.nodes.network_setup import client, network
 from scenes.settlement.custodians import custodian_of
+from stated_messages import fix, iso, mt
 
 from adapters.mapping.rules import MappingFile
 from canonical.amounts import Fee, FeeKind
@@ -27,13 +27,13 @@ from canonical.settlement.participants import build_side, compare_sides
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 from node.pipeline.settlement.ssi_enrichment import with_accounts
 from node.pipeline.ssis.ssi_input import SsiFieldsError, parse_ssi
+from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.writers.settlement_read_back import list_unwritten
 
-fix, mt, iso = (partial(getattr(stated_messages, one), version="matching/6") for one in ("fix", "mt", "iso"))
 GLOBAL = {"agent": "SUBCHKHH", "custodian": "GLOBGB2L", "custodian_account": "OMNI", "account": "A1"}
 LONGEST = GLOBAL | {"agent_account": "CSD7", "intermediary2": "INTBSGSG", "intermediary": "INTALULL"}
 EVERY = Conditions(
@@ -100,8 +100,7 @@ def test_each_party_is_read_with_its_own_account(write, parties, expected):
     message = write(*parties.split(","))
     read = getattr(stated(message), message.author.value)
     assert (flatten_side(read), read) == (expected, side(expected))
-    [fitted], _ = fit_to_version((message,), "matching/5")
-    assert [has_unsupported_fields(one, "matching/5") for one in (message, fitted)] == [True, False]
+    assert has_unsupported_fields(message, "matching/5")
 
 
 def test_an_instruction_has_the_counterpartys_chain():
@@ -300,7 +299,7 @@ def test_a_csv_file_states_a_custodian_and_conditions():
         "",
     )
     sender = Client(client("investor", reads={"allocations": "allocations.settlement"}), network(), None)
-    details = stated(read(sender, "\r\n".join(lines).encode("cp932"), "matching/6").submission.messages[-1])
+    details = stated(read(sender, "\r\n".join(lines).encode("cp932")).submission.messages[-1])
     assert [one.party for one in details.investor.chain] == ["MHCBJPJT", "GLOBGB2L", None]
     assert details.conditions == Conditions(hold=True, trade=("SPEX", "XDIV"))
 
@@ -359,7 +358,7 @@ def test_naming_the_firm_as_owner_replaces_no_instruction(is_firm):
 )
 def test_a_chain_may_name_its_agent_by_scheme_and_number(agent: str, place: str):
     details = Settlement(place=place, broker=build_side(GLOBAL | {"agent": agent}))
-    [message], _ = fit_to_version((with_settlements(mt(), [details]),), "matching/6")
+    message = number_agents(with_settlements(mt(), [details]))
     other = stated(message).broker
     assert f":95P::DECU//GLOBGB2L:97A::SAFE//OMNI:95R::DEAG/{agent}:" in instructed(
         "mt", place=place, other=other

@@ -25,7 +25,6 @@ from scenes.trading.trades import message
 from adapters.mapping.rules import MappingFile
 from adapters.messages import TEXTS
 from canonical.conditions import CarriedField, Conditions, get_carried, overlay_conditions
-from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.message import MESSAGE, Message
 from canonical.settlement.annotations import list_settlements, read_annotations, with_settlements
@@ -37,7 +36,7 @@ from node.consortium.setup.profiles import SettlementProfile
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 from node.pipeline.writers.instruction_writer import InstructionWriter
 from node.pipeline.writers.read_back import UnfitError
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
@@ -77,13 +76,13 @@ def nested(bic: str) -> str:
     return f"539=1|524={bic}|525=B|538=21"
 
 
-def read_last(sender: str | Client, raw: bytes, contract: str = NEWEST) -> Message:
-    return read(sender, raw, contract).submission.messages[-1]
+def read_last(sender: str | Client, raw: bytes) -> Message:
+    return read(sender, raw).submission.messages[-1]
 
 
-def build_scene(folder: Path, contract: str = NEWEST, **rules) -> Scene:
+def build_scene(folder: Path, **rules) -> Scene:
     """Build a broker and an asset manager on FIX, each with its own node and an MT custodian."""
-    scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, contract=contract, **rules)
+    scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, **rules)
     for node, lei in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):
         node.clients = (*node.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=lei))
         node.desk = ActionDispatcher(node.settings, node.network)
@@ -114,18 +113,17 @@ def list_delivered(scene: Scene, sp: str, name: str = "custodian") -> list[str]:
 
 
 @pytest.mark.parametrize(
-    ("contract", "brokers", "managers", "expected"),
+    ("brokers", "managers", "expected"),
     [
-        ("matching/8", [JSCC], [LCH], ([JSCC], [LCH])),
-        ("matching/8", [JSCC], [], ([JSCC], [])),
-        ("matching/8", [JSCC, EUREX], [LCH], ([], [LCH])),
-        ("matching/7", [JSCC], [LCH], ([], [])),
+        ([JSCC], [LCH], ([JSCC], [LCH])),
+        ([JSCC], [], ([JSCC], [])),
+        ([JSCC, EUREX], [LCH], ([], [LCH])),
     ],
 )
 async def test_each_custodian_gets_only_its_own_firms_place_of_clearing(
-    tmp_path: Path, contract, brokers, managers, expected
+    tmp_path: Path, brokers, managers, expected
 ):
-    async with running(scene := build_scene(tmp_path, contract)):
+    async with running(scene := build_scene(tmp_path)):
         await send(scene, "sp2", allocation("6=2", NET), *managers)
         await send(scene, "sp1", report("6=2", NET), *brokers)
         for sp, kind, places in zip(("sp1", "sp2"), ("543", "541"), expected, strict=True):
@@ -254,17 +252,16 @@ def test_a_setr_027_states_it_as_the_clearing_segment():
 
 
 @pytest.mark.parametrize(
-    ("contract", "name", "source"),
+    ("name", "source"),
     [
-        *((f"matching/{number}", JSCC, "B") for number in range(1, 8)),
-        ("matching/8", "JSCC", "D"),
-        ("matching/8", "LCHCLEAR", "D"),
-        ("matching/8", "not a BIC", "B"),
+        ("JSCC", "D"),
+        ("LCHCLEAR", "D"),
+        ("not a BIC", "B"),
     ],
 )
-def test_a_party_that_is_not_carried_changes_no_byte(contract: str, name: str, source: str):
+def test_a_party_that_is_not_carried_changes_no_byte(name: str, source: str):
     raws = (with_parties(report("6=2", NET), *one, source=source) for one in ([name], []))
-    stated, plain = (read("broker", raw, contract).submission.messages for raw in raws)
+    stated, plain = (read("broker", raw).submission.messages for raw in raws)
     assert list(map(canonical_bytes, stated)) == list(map(canonical_bytes, plain))
 
 
@@ -294,14 +291,10 @@ def test_a_firms_own_file_can_state_any_name(tmp_path: Path):
 
 @pytest.mark.parametrize("contract", ["matching/2", "matching/5", "matching/7"])
 @pytest.mark.parametrize("kind", ["notice", "instruction", "confirmation"])
-def test_an_earlier_version_rejects_a_field_that_may_change_the_settlement(contract: str, kind: str):
+def test_an_earlier_version_cannot_hold_a_carried_field(contract: str, kind: str):
     plain = message({kind: "R1", "funds": ["F1 30000"]})
     stated = with_settlements(plain, [Settlement(conditions=carrying("tax_lot=L7"))])
-    [problem] = fit_to_version((stated,), contract).problems
-    assert problem.value == "tax_lot"
-    assert "needs matching/8" in problem.text
     assert [has_unsupported_fields(stated, one) for one in (contract, "matching/8")] == [True, False]
-    assert fit_to_version((stated,), "matching/8") == ((stated,), ())
 
 
 @pytest.mark.parametrize("movement", Movement)

@@ -150,6 +150,7 @@ async def test_the_standby_keeps_the_hold(scene: Scene, tmp_path: Path, *, is_re
         assert amounts(hosts.b) == NEW
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_correction_that_the_agreed_trade_rules_out_holds_it_beyond_its_deadline(tmp_path: Path):
     """Before matching/6, one MT514 of an agreed set cannot be replaced."""
     rules = {"contract": "matching/5", "agreeing": {"own_figures_first": False}}

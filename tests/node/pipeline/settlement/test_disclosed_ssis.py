@@ -104,6 +104,7 @@ async def restore(scene: Scene, node: Node) -> None:
 
 
 @pytest.mark.parametrize("contract", ["matching/5", NEWEST])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_brokers_ssi_completes_the_instruction_at_another_provider(tmp_path: Path, contract: str):
     async with running(scene := build_scene(tmp_path, contract)):
         await agree(scene)

@@ -16,7 +16,6 @@ from scenes.settlement.detail_markets import market
 from stated_messages import MT515, fix
 
 from canonical.capacities import narrow_to_fund
-from canonical.contracts import NEWEST
 from canonical.identifiers import FundAccount
 from canonical.message import CapacityShare, Role
 from canonical.release.parties import check_annotations
@@ -127,15 +126,15 @@ def test_the_capacity_of_a_setr_027_is_read():
 
 
 def test_an_account_with_a_chain_says_that_it_has_full_details():
-    with_chain = fix("30 SUBCHKHH", "28 GLOBGB2L A1", version=NEWEST)
+    with_chain = fix("30 SUBCHKHH", "28 GLOBGB2L A1")
     copies = {"investor_calculation": "J"}
     assert "|780=2|172=0|85=1|" in copy(with_chain, "broker", copies=copies)[0]
-    assert "|780=" not in copy(fix(version=NEWEST), "broker", copies=copies)[0]
+    assert "|780=" not in copy(fix(), "broker", copies=copies)[0]
 
 
 @pytest.mark.parametrize("parties", [(), ("30 SUBCHKHH", "28 GLOBGB2L A1")])
 def test_phone_for_instructions_is_copied_as_stated(parties):
-    message = fix(*parties, more="780=4", version=NEWEST)
+    message = fix(*parties, more="780=4")
     [text] = copy(message, "broker", copies={"investor_calculation": "J"})
     assert re.findall(r"\|(?:780|172)=\d", text) == ["|780=4"]
 
@@ -189,16 +188,14 @@ def test_face_amount_and_amortised_value_must_fit_the_factor(factor, amortised, 
 @pytest.mark.parametrize(("needs", "expected"), [(("transaction_type",), "trade"), (("venue",), None)])
 def test_a_fix_purchase_is_a_trade_where_the_market_asks(needs, expected):
     directory = MasterDataIndex(network().model_copy(update={"markets": (market(*needs),)}))
-    [item] = MessageParser(directory, contract=lambda: NEWEST).items(
-        build("fix"), "a" * 64, allocation("6=2", "154=2000000")
-    )
+    [item] = MessageParser(directory).items(build("fix"), "a" * 64, allocation("6=2", "154=2000000"))
     assert {one.terms.transaction_type for one in item.submission.messages} == {expected}
 
 
 def read_golden(sender, name, edit):
     """Read a golden MT514 or MT513 after an edit."""
     text = edit((TESTS / f"golden/mapping/read/mt/{name}/message.fin").read_text())
-    parser = MessageParser(MasterDataIndex(network()), contract=lambda: NEWEST)
+    parser = MessageParser(MasterDataIndex(network()))
     own = build(sender)
     parts = tuple(own.decode(text.encode()))
     return list(parser.read(own, own.mapping_name(parts[0].message), parts, "a" * 64, None))

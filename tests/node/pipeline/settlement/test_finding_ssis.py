@@ -16,7 +16,6 @@ from scenes.settlement.instructed_custodians import list_sent_to
 from scenes.stores.plain_store import open_sqlite
 from stated_messages import fix, iso, mt
 
-from canonical.contracts import NEWEST
 from canonical.identifiers import Instrument
 from canonical.settlement.annotations import list_parts
 from canonical.settlement.approved_details import find_stated_ssi, list_fitting, list_stated_values
@@ -110,7 +109,7 @@ def test_exactly_one_ssi_must_have_all_stated_values(book, values, place, found)
     ],
 )
 def test_each_format_may_give_the_ssis_banks_other_roles(read, parties, role):
-    stated = list_parts(read(*parties, version=NEWEST))[0].settlement
+    stated = list_parts(read(*parties))[0].settlement
     traded = Traded("F1", "JPY", "JP3633400001", stated.place, DAY)
     assert find_stated_ssi([JAPAN], [JAPAN], traded, list_stated_values(getattr(stated, role))) == JAPAN
 

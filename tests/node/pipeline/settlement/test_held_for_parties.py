@@ -74,16 +74,15 @@ async def test_a_fund_waits_for_its_ssi_and_a_later_change_is_listed(tmp_path: P
         assert list_sent_to(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]
 
 
-@pytest.mark.parametrize("contract", ["matching/7", "matching/8"])
-async def test_a_condition_holds_at_another_provider_until_it_is_corrected(tmp_path: Path, contract: str):
-    """From matching/8 on, a correction that leaves the record as it is needs no consent."""
-    async with running(scene := build_scene(tmp_path, contract=contract)):
+async def test_a_condition_holds_at_another_provider_until_it_is_corrected(tmp_path: Path):
+    """A correction that leaves the record as it is needs no consent."""
+    async with running(scene := build_scene(tmp_path)):
         await send(scene, "sp2", allocation("6=2", f"{NET}|{CHAIN}"))
         await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}"))
         assert list_sent_to(scene.sp2, "custodian") == []
         assert "780 4" in settled(scene.sp2)[0].why[0][0]
         await send(scene, "sp1", report("6=2", f"{NET}|{BROKERS}", head="755=A2|71=1|795=A1|796=1"))
-        assert list_sent_to(scene.sp2, "custodian") == ([] if contract == "matching/7" else ["NEWM"])
+        assert list_sent_to(scene.sp2, "custodian") == ["NEWM"]
         await send(scene, "sp2", affirmed("A2"))
         assert list_sent_to(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]
         await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}", head="755=A3|71=1|795=A2|796=1"))
@@ -150,20 +149,14 @@ async def test_the_counterparty_learns_the_agent_from_the_ssi(tmp_path: Path, st
         assert ("CUSTJPJT" in received) == is_completed
 
 
-@pytest.mark.parametrize("end", ["refused", "withdrawn"])
-async def test_the_account_of_a_failed_amendment_is_never_instructed(tmp_path: Path, end: str):
+async def test_the_account_of_a_failed_amendment_is_never_instructed(tmp_path: Path):
     other, head = CHAIN.replace("A1", "REFUSED"), "70=J2|71=1|72=J1|796=1|626=1"
     refusal = fix(("35", "P"), ("70", "J2"), ("60", "20261120-06:31:00"), ("87", "1"), ("88", "7"))
-    # From matching/8 on, a FIX cancellation of the amendment asks to cancel the trade.
-    contract = "matching/7" if end == "withdrawn" else "matching/8"
-    async with running(scene := build_scene(tmp_path, contract=contract)):
+    async with running(scene := build_scene(tmp_path)):
         await send(scene, "sp2", allocation("6=2", f"{NET}|{CHAIN}"))
         await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}"))
         await send(scene, "sp2", allocation("6=2", f"{NET}|{other}", head=head))
-        if end == "refused":
-            await send(scene, "sp1", refusal)
-        else:
-            await send(scene, "sp2", allocation("6=2", NET, head="70=J3|71=2|72=J2|796=1|626=1"))
+        await send(scene, "sp1", refusal)
         await send(scene, "sp1", report("6=3", f"154=3000000|{BROKERS}", head="755=A2|71=1|795=A1|796=1"))
         await send(scene, "sp2", affirmed("A2"))
         assert list_sent_to(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]

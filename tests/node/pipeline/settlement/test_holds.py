@@ -46,8 +46,9 @@ HELD = (
 
 
 @pytest.fixture
-def scene(tmp_path: Path) -> Scene:
+def scene(request: pytest.FixtureRequest, tmp_path: Path) -> Scene:
     """Both sides instruct, under rules that match any commission."""
+    request.getfixturevalue("earlier_intake")
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, **UNCOMPARED)
     scene.sp1.clients += (custodian_settings("mt", {"MT548": "MT548"}, institution=BROKER),)
     scene.sp2.clients += (custodian("custodian", ()),)
@@ -107,6 +108,7 @@ async def test_a_hold_outlasts_restart_and_restore_and_ends_with_an_amendment(sc
         assert list_causes(scene.sp1, BROKER) == list_causes(scene.sp2, INVESTOR) == ["held"]
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_firm_that_instructs_by_other_means_sees_its_counterpartys_hold(tmp_path: Path):
     served = {**SERVED, "sp2": (*SERVED["sp2"], BROKER)}
     scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["broker", "iso"]}, served, **UNCOMPARED)

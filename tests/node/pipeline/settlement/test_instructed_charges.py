@@ -66,7 +66,6 @@ def list_instructed(scene: Scene, pattern: str = CHARGES) -> list[str]:
         ),
         ("consumption=100", "tax=101", {}, ["", ""]),
         ("consumption=100", "stamp=100 other=0", {}, ["", ""]),
-        ("tax=100", "consumption=100", {"contract": "matching/7"}, ["TRAX=100"] * 2),
     ],
 )
 async def test_fix_charges(tmp_path, broker, manager, settings, instructed):
@@ -100,21 +99,20 @@ async def test_both_custodians_get_the_fees_that_apply(tmp_path, fees, holds, ch
 
 
 @pytest.mark.parametrize(
-    ("broker", "heading", "contract", "instructed"),
+    ("broker", "heading", "instructed"),
     [
-        ("stamp=100 levy=2", "Tax", NEWEST, "STAM=100 LEVY=2"),
-        ("consumption=100 levy=2", "Tax", NEWEST, "COAX=100 LEVY=2"),
-        ("consumption=100 levy=2", "Tax", "matching/7", "COAX=100 LEVY=2"),
-        ("stamp=100 levy=2", "FTT", NEWEST, ""),
+        ("stamp=100 levy=2", "Tax", "STAM=100 LEVY=2"),
+        ("consumption=100 levy=2", "Tax", "COAX=100 LEVY=2"),
+        ("stamp=100 levy=2", "FTT", ""),
     ],
 )
-async def test_a_table_with_tax_and_fees(tmp_path, broker, heading, contract, instructed):
+async def test_a_table_with_tax_and_fees(tmp_path, broker, heading, instructed):
     file = (
         "Broker,ISIN,Side,Trade Date,Settlement Date,Currency,Price,Fund,Quantity,"
         f"Commission,{heading},Fees,Net\n"
         "BRKAJPJT,JP3633400001,Buy,2026-11-20,2026-11-25,JPY,2,F1,1000000,1000,100,2,2001102\n"
     )
-    async with running(scene := build_scene(tmp_path, contract)):
+    async with running(scene := build_scene(tmp_path)):
         await scene.sp1.arrives("broker", report("6=2", in_fix(broker)))
         await scene.settled()
         with closing(scene.sp2.reading()) as connection:
@@ -196,15 +194,14 @@ def test_a_stated_tax_of_zero_stays_zero(charge, tax):
     assert (fund.consumption_tax.amount, fund.net.amount) == (tax, 2_001_000 + tax)
 
 
-def test_an_mt514_is_only_an_allocation_without_a_net_amount_or_as_it_was_released(tmp_path):
-    def count(sender, raw, contract=NEWEST):
-        return len(read(sender, raw, contract).submission.messages)
+def test_an_mt514_is_only_an_allocation_without_a_net_amount(tmp_path):
+    def count(sender, raw):
+        return len(read(sender, raw).submission.messages)
 
     own = '[[group]]\nat = "@"\nto = "allocations"\nleaves_out = ["settlement/place"]'
     assert count("mt", mt514("M1", "F1")) == count("mt", mt514("M1", "F1", only="EXEC CHAR SETT")) == 2
     assert count("mt", mt514("M1", "F1", only="SETT")) == 1
     assert count("mt", mt514("M1", "F1", only="EXEC")) == 1
-    assert count("mt", mt514("M1", "F1"), "matching/7") == 1
     assert count(with_own_mapping(client("mt"), tmp_path, "MT514", own), mt514("M1", "F1")) == 1
 
 

@@ -12,7 +12,6 @@ from scenes.nodes.scene import running
 from scenes.trading.tariff_examples import ALGORITHMIC, CALCULATED, EXAMPLES, FUNDS
 
 from canonical.rules import Rules
-from node.core.rules.needed_version import find_version_problem
 
 LINKED = {"links": {"common": "T"}}
 
@@ -34,6 +33,7 @@ async def test_an_agreement_is_instructed_by_its_tariffs(tmp_path, name):
         assert await list_instructed(scene, "manager") == await list_instructed(scene, "broker") == expected
 
 
+@pytest.mark.usefixtures("earlier_intake")
 async def test_version_6_holds_an_amount_that_ignores_the_order_format(tmp_path):
     scene = build_scene(tmp_path, (), "matching/6", agreeing=CALCULATED, **ALGORITHMIC)
     async with running(scene):
@@ -66,7 +66,6 @@ async def test_only_the_taxed_fees_bear_tax(tmp_path, on_fees, exchange, stamp):
             {"kind": "stamp", "flat": 1725, "taxed": stamp},
         ],
     }
-    assert "taxed needs matching/8" in find_version_problem(Rules.model_validate(rules), "matching/7")
     trade = {**LINKED, "currency": "USD", "quantity": "1000", "price": "1500"}
     async with running(build_scene(tmp_path, (), agreeing=CALCULATED, **rules)) as scene:
         await send(scene, "broker", {**trade, "notice": "N"})

@@ -29,6 +29,7 @@ def correct_order() -> bytes:
 
 
 @pytest.mark.parametrize("lost", ["nothing", "custodian", "store"])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_the_former_instructions_are_cancelled_first(tmp_path: Path, lost: str):
     rules = {"contract": "matching/5", "agreeing": {"own_figures_first": False}}
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso", "fix"]}, **rules)

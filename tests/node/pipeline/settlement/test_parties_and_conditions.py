@@ -2,16 +2,19 @@
 
 from dataclasses import replace
 from decimal import Decimal
+from functools import wraps
 from pathlib import Path
 
 import pytest
+import stated_messages
+from annotated_messages import with_annotations
 from instruction_samples import assert_valid, instruction
 from scenes.messages.client_reading import read
 from scenes.messages.iso_trade import text_of
 from scenes.messages.one_fund_trade import allocation
 from scenes.nodes.network_setup import client, network
 from scenes.settlement.custodians import custodian_of, custodian_settings
-from stated_messages import MT515, fix, iso, mt, with_own_mapping
+from stated_messages import MT515, with_own_mapping
 
 from canonical.amounts import Price
 from canonical.identifiers import FundAccount
@@ -32,6 +35,14 @@ from node.pipeline.clients.client import Client
 from node.pipeline.writers.read_back import ReadBackError
 
 F1 = FundAccount(code="F1")
+
+
+def as_before_matching6(write):
+    """Chains and conditions hold an instruction only as annotations. See also test_carried_chains.py."""
+    return wraps(write)(lambda *parties, **more: with_annotations(write(*parties, **more)))
+
+
+fix, iso, mt = map(as_before_matching6, (stated_messages.fix, stated_messages.iso, stated_messages.mt))
 
 
 def details(message: Message) -> Settlement:

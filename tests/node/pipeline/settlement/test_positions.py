@@ -65,6 +65,7 @@ def with_settings(scene, **settings):
     ],
     ids=["other orders", "own allocations", "no allocations", "one allocation", "another settlement date"],
 )
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_second_trade_needs_proof(tmp_path, version, first, second, is_distinct):
     scene = build_scene(tmp_path, "AB", f"matching/{version}")
     books = CustodianBooks(scene)
@@ -78,6 +79,7 @@ async def test_a_second_trade_needs_proof(tmp_path, version, first, second, is_d
 
 
 @pytest.mark.parametrize("version", [5, 6])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_an_allocation_stays_proof_after_a_consent(tmp_path, version):
     scene = build_scene(tmp_path, "AB", f"matching/{version}")
     books = CustodianBooks(scene)
@@ -402,6 +404,7 @@ async def test_only_an_evidently_different_trade_passes_a_pending_change(tmp_pat
 
 
 @pytest.mark.parametrize(("version", "asks"), [(7, False), (8, True)], ids=["no drafts", "no proof accepted"])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_a_pending_correction_can_hold_every_trade(tmp_path, version, asks):
     scene = with_settings(build_scene(tmp_path, "AB", f"matching/{version}"), ask_about_further_trades=asks)
     assert not await is_further_trade_sent(scene, PASSING["price"])

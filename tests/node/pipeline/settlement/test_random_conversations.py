@@ -35,6 +35,7 @@ CONFIRMED = {
     ("contract", "tolerance"),
     [("matching/7", 0), ("matching/7", 2), ("matching/6", 2), ("matching/5", 2), ("matching/3", 2)],
 )
+@pytest.mark.usefixtures("earlier_intake")
 async def test_every_output_has_the_last_stated_figures(tmp_path: Path, contract: str, tolerance: int):
     talks = [
         Conversation(n, Random(f"{contract} {tolerance} {n}"), tolerance, contract)

@@ -6,10 +6,7 @@ from scenes.messages.mapping_scene import TESTS, read_with_mapping
 from scenes.messages.one_fund_trade import allocation
 from scenes.nodes.network_setup import client, network
 
-from canonical.settlement.annotations import read_annotations
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.terms.code_lookup import MasterDataIndex
 
 CONFIRMATION = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes()
 AGENT = b":95R::DEAG/JASDEC/1234567"
@@ -39,24 +36,3 @@ def test_a_copy_in_swift_mt_names_the_agent_by_its_number():
     [message, *_] = read("fix", allocation("6=2", agent)).submission.messages
     [raw] = Client(client("mt-broker"), network(), "YKJOJPJT").copy(message)
     assert b":95R::REAG/DTCYID/0901\r\n:97A::SAFE//A-1" in raw
-
-
-@pytest.mark.parametrize("kind", ["レポ", "貸借", "担保", "その他"])
-def test_a_transfer_that_is_no_trade_is_rejected_if_the_network_cannot_carry_its_type(kind: str):
-    path = TESTS / "golden/mapping/read/delimited/allocations/settlement-details/message.csv"
-    head, *rows = path.read_bytes().decode("cp932").replace(",12410,,", ",,BRKAJPJT,").splitlines()
-    raw = "\r\n".join((f"{head},取引種別", *(f"{row},{kind}" for row in rows), "")).encode("cp932")
-    sender = Client(client("investor"), network(), None)
-    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/3")
-    [reply] = parser.read(sender, "allocations", sender.decode(raw), "a" * 64, None)
-    assert [one.field for one in reply.answer.problems] == ["取引種別"]
-
-
-def test_details_that_an_early_version_cannot_hold_stay_for_the_release_check():
-    path = TESTS / "golden/mapping/read/delimited/allocations/settlement-details/message.csv"
-    sender = Client(client("investor"), network(), None)
-    parts = sender.decode(path.read_bytes().replace(b",12410,,", b",,BRKAJPJT,"))
-    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/2")
-    [item] = parser.read(sender, "allocations", parts, "a" * 64, None)
-    found = [(one.value, one.funds) for one in read_annotations(item.submission.messages[0])]
-    assert found == [("MHCBJPJT", ("F1",)), ("1234567", ("F1",))]

@@ -171,7 +171,7 @@ def test_an_instruction_is_valid_or_held_for_its_real_cause(receiver):
 
 @pytest.mark.parametrize(("name", "mapping"), [("mt-broker", "MT515"), ("iso", "setr.027")])
 def test_a_copy_is_valid_whatever_its_conditions(name: str, mapping: str):
-    random, message = Random(78), stated_messages.mt(version="matching/6")
+    random, message = Random(78), stated_messages.mt()
     receiver = Client(client(name, copies={"confirmation": mapping}), network(), "YKJOJPJT")
     for _ in range(40):
         conditions, _ = draw_conditions(random)
@@ -318,7 +318,7 @@ def test_map_check_fails_a_mapping_that_can_write_no_instruction(tmp_path, name,
 
 def test_capacities_are_read_as_conditions_of_their_sender():
     parameters = "<SttlgCpcty><Cd>SAGE</Cd></SttlgCpcty><TaxCpcty><Cd>AGEN</Cd></TaxCpcty>"
-    message = stated_messages.iso(parameters=parameters, version="matching/6")
+    message = stated_messages.iso(parameters=parameters)
     assert {(one.field, one.value, one.side) for one in read_annotations(message)} == {
         ("settlement_capacity", "SAGE", message.author),
         ("tax_capacity", "AGEN", message.author),
@@ -327,7 +327,7 @@ def test_capacities_are_read_as_conditions_of_their_sender():
 
 def test_a_stamp_status_without_its_scheme_is_rejected_on_arrival():
     text = stated_messages.MT515.replace(":22F::SETR//TRAD", ":22F::SETR//TRAD\r\n:22F::STAM//GBSX")
-    [problem] = read("mt-broker", text.replace("FUND-0071", "F1").encode(), "matching/6").answer.problems
+    [problem] = read("mt-broker", text.replace("FUND-0071", "F1").encode()).answer.problems
     assert (problem.field, problem.value) == ("SETDET/22STAM/issuer", "GBSX")
 
 

@@ -231,16 +231,14 @@ async def test_an_instruction_that_named_the_owners_depository_stays_until_a_per
 
 
 @pytest.mark.parametrize(
-    ("contract", "rule", "place", "is_sent"),
+    ("place", "is_sent"),
     [
-        ("matching/8", "EXCT", PARIS, True),
-        ("matching/8", "EXCT", "CRSTGB22", False),
-        ("matching/7", "EXCT", PARIS, False),
-        ("matching/7", "TELL", PARIS, True),
+        (PARIS, True),
+        ("CRSTGB22", False),
     ],
 )
-async def test_linked_places_are_equal_from_matching_8_on(tmp_path, contract, rule, place, is_sent):
-    scene = build_scene(tmp_path, contract, compare={"settlement": {"settlement_place": rule}})
+async def test_linked_places_are_equal(tmp_path, place, is_sent):
+    scene = build_scene(tmp_path, compare={"settlement": {"settlement_place": "EXCT"}})
     async with running(scene):
         await approve_ssi(scene, scene.sp2, FRANKFURT)
         await agree(scene, state_place(place))

@@ -51,7 +51,7 @@ def take(case, page: StatementPage, answer, *, statements_only: bool = True, **c
 
 @cache
 def build_parser() -> MessageParser:
-    return MessageParser(MasterDataIndex(NetworkState(network())), lambda _: True, lambda: None)
+    return MessageParser(MasterDataIndex(NetworkState(network())))
 
 
 def list_exposed(case) -> list[str]:

@@ -108,10 +108,10 @@ def client_of(name, changes, kind, writer, reader):
     return build_client(settings, network(), "YKJOJPJT")
 
 
-def read_back(own, reader, pieces, contract="matching/5"):
+def read_back(own, reader, pieces):
     """Parse the copy as if a client had sent it."""
     parts = [one for raw in pieces for one in own.decode(raw.replace(b">YKJOJPJT<", b">BRKAJPJT<"))]
-    parser = MessageParser(MasterDataIndex(network()), contract=lambda: contract)
+    parser = MessageParser(MasterDataIndex(network()))
     other = INVESTOR if own.institution.lei == BROKER else BROKER
     [item] = parser.read(own, reader, parts, "a" * 64, other)
     return item
@@ -210,18 +210,6 @@ def test_an_allocation_keeps_its_settlement_currency(sender, mapping, side):
     [read] = item.submission.messages
     assert (read.terms.bond, read.block) == (message.terms.bond, message.block)
     assert read.allocations[0].settlement_currency == "JPY"
-
-
-@pytest.mark.parametrize("route", ["fix44 J", "MT515", "setr.027", "json"])
-@pytest.mark.parametrize("name", ["gilt bought ex dividend", "pool", "yen per dollar"])
-def test_an_older_network_rejects_what_it_cannot_hold_at_a_field_of_the_client(name, route):
-    *_, kind, _, reader = ROUTES[route]
-    own = client_of(*ROUTES[route])
-    item = read_back(own, reader, own.copy(message_of(kind, TRADES[name])), "matching/4")
-    assert item.answer.problems
-    for problem in item.answer.problems:
-        assert "matching/5" in problem.text
-        assert not problem.field.startswith(("terms", "funds", "allocations"))
 
 
 def test_a_file_has_the_new_columns_only_where_it_needs_them():

@@ -14,17 +14,15 @@ from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.write import write_native
 from canonical.charges import list_charges
-from canonical.contracts import NEWEST
 from canonical.identifiers import Instrument, Link, LinkKind, Party
 from canonical.message import Confirmation
-from node.pipeline.compatibility.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.trade_reader import read_trade
 from node.pipeline.terms.trade_rules import select_trade_rules
 
 APPLE, BAE, TOYOTA, BOND = "US0378331005", "GB0002634946", "JP3633400001", "US037833AK68"
 SHARE, DEBT = f"48={APPLE}|22=4|80=1000|6=50", f"48={BOND}|22=4|80=1000000"
-OLD, NEW = "matching/5", NEWEST
 TERMS = "453=1|448=ASMGJPJT|447=B|452=9|54=1|75=20261113|64=20261117|15=USD"
 
 
@@ -35,14 +33,14 @@ def directory():
     return MasterDataIndex(founded(SERVED, plan=plan))
 
 
-def read(name, raw, contract=NEW):
+def read(name, raw):
     rules, parts = mapping(name), codec(name).decode(raw)
     apply = partial(read_native, rules, parts)
-    return read_trade(directory(), rules, parts, given_for(name), apply, contract=contract)
+    return read_trade(directory(), rules, parts, given_for(name), apply)
 
 
-def confirm(fields, contract=NEW):
-    return read("fix44/AK", fix_bytes(f"35=AK|664=K1|666=0|773=2|665=4|{TERMS}|79=F1|{fields}|"), contract)
+def confirm(fields):
+    return read("fix44/AK", fix_bytes(f"35=AK|664=K1|666=0|773=2|665=4|{TERMS}|79=F1|{fields}|"))
 
 
 def confirm_mt(amounts, price="90B::DEAL//ACTU/USD50,", quantity="UNIT/1000,", isin=APPLE):
@@ -168,36 +166,30 @@ def test_a_bond_by_the_piece_needs_more_than_its_price_type():
 
 
 @pytest.mark.parametrize(
-    ("fields", "contract", "expected"),
+    ("fields", "expected"),
     [
-        ("207=XNYS|30=BATS", NEW, ("XNYS", "BATS")),
-        ("207=XNYS", NEW, ("XNYS", None)),
-        ("207=XNYS", OLD, (None, "XNYS")),
+        ("207=XNYS|30=BATS", ("XNYS", "BATS")),
+        ("207=XNYS", ("XNYS", None)),
     ],
 )
-def test_the_listing_market_is_not_the_venue(fields, contract, expected):
-    terms = message(confirm(f"{SHARE}|{fields}", contract)).terms
+def test_the_listing_market_is_not_the_venue(fields, expected):
+    terms = message(confirm(f"{SHARE}|{fields}")).terms
     assert (terms.listing_market, terms.venue) == expected
 
 
 @pytest.mark.parametrize(
-    ("fields", "is_carried"),
+    "fields",
     [
-        (f"{SHARE}|207=XNYS|136=2|137=20|139=8|137=3|139=7|2712=1", True),
-        (f"{DEBT}|423=1|6=99.119140625|159=0", True),
-        (f"{SHARE}|136=1|137=-2|139=4", False),
-        (f"{SHARE}|81=3", False),
-        (f"{DEBT}|423=2|6=950.25|159=0", False),
+        f"{SHARE}|207=XNYS|136=2|137=20|139=8|137=3|139=7|2712=1",
+        f"{DEBT}|423=1|6=99.119140625|159=0",
+        f"{SHARE}|136=1|137=-2|139=4",
+        f"{SHARE}|81=3",
+        f"{DEBT}|423=2|6=950.25|159=0",
     ],
 )
-def test_an_earlier_version_gets_the_same_money_or_a_rejection(fields, is_carried):
+def test_an_earlier_version_cannot_hold_itemised_figures(fields):
     stated = message(confirm(fields))
-    assert has_unsupported_fields(stated, OLD)
-    assert fit_to_version((stated,), NEW) == ((stated,), ())
-    [fitted], problems = fit_to_version((stated,), OLD)
-    assert ["matching/6" in one.text for one in problems] == ([] if is_carried else [True])
-    assert has_unsupported_fields(fitted, OLD) != is_carried
-    assert fitted.funds[0].net == stated.funds[0].net
+    assert [has_unsupported_fields(stated, one) for one in ("matching/5", "matching/8")] == [True, False]
 
 
 @pytest.mark.parametrize(
@@ -283,7 +275,7 @@ def test_omitted_amounts_follow_rules_only_in_their_currency(currency, tax, roun
         "terms": {"trade_date": date(2026, 11, 13), "instrument": {"isin": APPLE}},
         "block": {"price": {"currency": currency}},
     }
-    found = select_trade_rules(MasterDataIndex(founded(SERVED, NEW, **rules)), document)
+    found = select_trade_rules(MasterDataIndex(founded(SERVED, **rules)), document)
     assert (found.tax_rate, found.charge_rounding) == (tax, rounding)
 
 

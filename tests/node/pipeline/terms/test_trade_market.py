@@ -13,7 +13,6 @@ from scenes.messages.mapping_scene import fix_bytes
 from scenes.nodes.network_setup import INVESTOR, SERVED, client, founded
 from uploading import empty_view, errors
 
-from canonical.contracts import NEWEST
 from canonical.market import market_of
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
@@ -59,20 +58,20 @@ def state(tmp_path_factory) -> NetworkState:
     return found
 
 
-def read(state: NetworkState, sender, raw: bytes, contract: str = NEWEST):
+def read(state: NetworkState, sender, raw: bytes):
     """The terms that go on the ledger, or the texts of the rejection."""
-    [item] = MessageParser(MasterDataIndex(state), contract=lambda: contract).items(sender, "a" * 64, raw)
+    [item] = MessageParser(MasterDataIndex(state)).items(sender, "a" * 64, raw)
     if isinstance(item, DirectReply):
         return " ".join(one.text for one in item.answer.problems)
     return item.submission.messages[0].terms
 
 
-def allocate(state: NetworkState, isin: str, currency: str, fields: str, contract: str = NEWEST):
+def allocate(state: NetworkState, isin: str, currency: str, fields: str):
     stated = {"75": "20261230", "63": "0"} | dict(one.split("=") for one in fields.split("|") if one)
     terms = "|".join(f"{tag}={value}" for tag, value in stated.items() if value)
     text = f"35=J|70=J1|71=0|626=2|54=1|53=100|48={isin}|22=4|15={currency}|6=99|{terms}|"
     raw = fix_bytes(f"{text}453=1|448=BRKAJPJT|447=B|452=1|78=1|79=F1|80=100|")
-    return read(state, build_client(client("fix"), state.now, "YKJOJPJT"), raw, contract)
+    return read(state, build_client(client("fix"), state.now, "YKJOJPJT"), raw)
 
 
 @pytest.mark.parametrize(
@@ -144,11 +143,6 @@ def test_the_settlement_date_of_a_message(state, isin, currency, fields, expecte
 )
 def test_the_recorded_market_selects_the_deadlines(state, isin, fields, market):
     assert market_of(state.now.markets, allocate(state, isin, "USD", fields)).name == market
-
-
-def test_an_earlier_matching_version_gets_the_date_without_the_new_field(state):
-    terms = allocate(state, ACCENTURE, "USD", "30=XNYS", "matching/6")
-    assert (str(terms.settlement_date), terms.market_country) == (NEW_YORK, None)
 
 
 @pytest.mark.parametrize(

@@ -77,19 +77,11 @@ async def test_a_correction_sent_as_new_is_queued_but_a_resend_is_not(tmp_path: 
         assert "rejected" not in [one.cause for one in desks.queue(BROKER)]
 
 
-@pytest.mark.parametrize(
-    ("order", "contract", "step"),
-    [("ORDER1", "matching/6", 1), ("", "matching/6", 1), ("ORDER1", "matching/7", 0)],
-)
-async def test_too_many_equal_slices_are_named_and_match_by_the_remedy(
-    tmp_path: Path, order: str, contract: str, step: int
-):
-    """From matching/7 on, only slices at one price are too many."""
-    slices = [
-        {"block": replace(BLOCK, price=1500 + n * step, funds={"D1": 4000}), "order": order}
-        for n in range(33)
-    ]
-    async with open_desks(tmp_path, contract=contract) as desks:
+@pytest.mark.usefixtures("earlier_intake")
+async def test_too_many_equal_slices_are_named_and_match_by_the_remedy(tmp_path: Path):
+    """Only slices at one price are too many."""
+    slices = [{"block": replace(BLOCK, price=1500, funds={"D1": 4000}), "order": "ORDER1"}] * 33
+    async with open_desks(tmp_path, contract="matching/7") as desks:
         for firm, kind, name in ((BROKER, "AS", "B"), (INVESTOR, "J", "M")):
             await desks.send(
                 firm, kind, *(write(firm, kind, f"{name}{n}", **one) for n, one in enumerate(slices))

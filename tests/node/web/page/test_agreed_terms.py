@@ -16,6 +16,7 @@ from scenes.trading.random_days import Story, plan_days, send_days
 
 
 @pytest.mark.parametrize("holds", ["broker", "investor", "not compared"])
+@pytest.mark.usefixtures("earlier_intake")
 async def test_both_sides_see_the_figures_that_settle(tmp_path: Path, holds: str):
     """The investor's price is one yen higher. Where nothing is compared, the broker's figures settle."""
     near = {"code": "NUFM"} if holds == "not compared" else {"code": "PTOL", "percent": 1, "holds": holds}

@@ -19,11 +19,7 @@ from scenes.nodes.scene import Scene, running, two_nodes
 from scenes.page.acting_firms import Desk, desks, firms, scene
 from unmatched_trades import trade
 
-from node.consortium.network.act import ActivateContract
-from node.operations.governance.version_rollback import find_rollback_problem
-from node.pipeline.contracts.identity import RELEASED
 from node.pipeline.history.agreed_trades import find_agreed
-from node.reporting.inspection.store_reader import StoreReader
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 CLIENTS = {"sp1": ["broker"], "sp2": ["fix"]}
@@ -59,12 +55,6 @@ def copies(firm: Desk, reference: str) -> list[bytes]:
     return [raw for (raw,) in rows if reference.encode() in raw]
 
 
-def vote_back(firm: Desk) -> str | None:
-    with closing(firm.node.reading()) as connection:
-        view = StoreReader(firm.node.settings, firm.node.network, connection)
-        return find_rollback_problem(view, ActivateContract(contract=f"matching/7:{RELEASED['matching/7']}"))
-
-
 @pytest.mark.parametrize(
     ("lei", "label", "agreed", "answer"),
     [
@@ -83,13 +73,11 @@ async def test_one_press_answers_a_whole_rebooking(
     assert [one.title.en for one in firm.breaks(name)] == [
         f"{firm.trade(name).broker} asks you to amend 1 trade."
     ]
-    assert name in vote_back(firm)
     sent = desks[lei].count_sent()
     assert await desks[lei].press(name, label) == "done"
     assert desks[lei].count_sent() == sent + 1
     assert (firm.status(name), broker.status(name), commission(firm, number)) == ("MAGR", "MAGR", agreed)
     assert broker.last_answer(f"N{number}")[0] == answer
-    assert vote_back(firm) is None
 
 
 async def test_a_rebooking_that_changes_nothing_needs_no_consent(scene: Scene, desks: dict[str, Desk]):
@@ -117,7 +105,6 @@ async def test_each_firm_sees_two_drafts_and_may_end_them(scene: Scene, desks: d
         text, buttons = await desk.open(name)
         assert list(buttons) == ["Consent", "Reject the request", "Take it back"]
         assert "Where the two requests differ" in text
-        assert name in vote_back(desk)
     assert await firm.press(name, "Take it back") == "done"
     assert [one.acts for one in (*firm.breaks(name), *broker.breaks(name))] == ["you", "they"]
     assert await firm.press(name, "Consent") == "done"

@@ -2,7 +2,6 @@
 
 import io
 import random
-from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -44,12 +43,12 @@ FIGURES = ("0.0001", "1", "1.125", "2750", "12345678901234.5678")
 RATES = ("0", "0.000001", "0.0003", "0.0115", "0.1234567891", "1")
 
 
-def parser(contract: str = "matching/7") -> TariffParser:
-    return TariffParser(contract, None)
+def parser() -> TariffParser:
+    return TariffParser(None)
 
 
-def read(text: str, encoding: str = "utf-8", contract: str = "matching/7") -> ImportedTariffs:
-    return import_tariffs(text.encode(encoding), parser(contract))
+def read(text: str, encoding: str = "utf-8") -> ImportedTariffs:
+    return import_tariffs(text.encode(encoding), parser())
 
 
 def rules_with(*tariffs: Any) -> Rules:
@@ -107,7 +106,7 @@ async def test_an_exported_table_is_imported_without_loss(file: str, language: s
 @pytest.mark.parametrize("file", ["rules.toml", "charges.toml"])
 def test_the_editor_carries_all_other_rules_over(file: str):
     rules = load_rules(CONF / file).rules
-    again = apply_draft(read_draft(draft_rules(rules, "en").fields), rules, parser("matching/6"))
+    again = apply_draft(read_draft(draft_rules(rules, "en").fields), rules, parser())
     assert canonical_bytes(again) == canonical_bytes(rules)
 
 
@@ -211,17 +210,6 @@ def test_all_bad_cells_are_named_and_nothing_is_imported(text: str, cells: str):
 
 def test_a_bad_cell_is_quoted_without_its_headings_unit():
     assert [one.value for one in read("Currency,Per share (cents)\nUSD,$3").problems] == ["$3"]
-
-
-def test_an_older_network_refuses_each_newer_field_with_the_cause():
-    text = "Funds,Order format,Price below,Maximum rate,Rate\nF1,program,1,1%,1bp\n,basic,,,1bp\n"
-    found, older = read(text, contract="matching/6"), parser("matching/6")
-    assert [one.path for one in found.problems] == ["A2", "B2", "C2", "D2"]
-    settings = {"commission.level": "account", "consumption_tax.exempt_funds": "F2"}
-    assert apply_draft(replace(draft_rules(Rules(), "en"), settings=settings), Rules(), older) is None
-    assert [one.field for one in older.problems] == list(settings)
-    for one in (*found.problems, *older.problems):
-        assert "needs matching/7, and the network uses matching/6" in one.text
 
 
 @pytest.mark.parametrize(

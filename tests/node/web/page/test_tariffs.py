@@ -171,16 +171,14 @@ async def test_a_draft_takes_the_other_rules_of_the_version_that_it_continues(si
         assert request.open_document()[1].rules.compare == base.compare
 
 
-async def test_an_older_network_takes_tariffs_but_no_newer_field_or_past_date(tmp_path: Path):
+async def test_an_older_network_signs_no_tariffs_until_the_vote(tmp_path: Path):
     commission = {"tariffs": [{"bands": [{"rate": "0.001"}]}]}
     async with serve_sides(
-        two_nodes(tmp_path, MemoryLedger(), contract="matching/6", commission=commission)
+        two_nodes(tmp_path, MemoryLedger(), contract="matching/7", commission=commission)
     ) as old:
         manager = await sign_in(old.manager, "tanaka")
-        refused = text_of(await press(manager, "request", {"1.funds": "F2"}))
-        assert "Tariff 1 / Funds ( F2 ): This needs matching/7" in refused
-        assert "have the members vote in matching/7" in refused
-        assert "1 changed 8 bp" in text_of(await press(manager, "review", {"since": "2026-11-24"}))
+        refused = text_of(await press(manager, "request", {"since": "2026-11-24"}))
+        assert "not matching/7: sign rules once the members have voted for matching/9" in refused
         assert "0,005" in (await press(manager, "csv", {"1.per_share": "0,005"})).text
         assert "1,,,,,,10 bp," in (await manager.get(f"{EDITOR}/tariffs.csv")).text
 

@@ -42,13 +42,7 @@ class Talk:
         """List the actions that a side can take now."""
         other = next(one for one in Role if one is not role)
         heard = tuple(one for together in self.said[other] for one in together)
-        gives_way = self.replica.contract == "matching/3"
-        standing = {
-            "own_groups": tuple(self.said[role]),
-            "their_messages": heard,
-            "gives_way": gives_way,
-            **changes,
-        }
+        standing = {"own_groups": tuple(self.said[role]), "their_messages": heard, **changes}
         return build_actions(
             PartyTradeState("T", self.replica.position, role, matched=self.matched, **standing)
         )

@@ -65,10 +65,6 @@ PURCHASE = instruction(Movement.RECEIVE)
     "state, expected",
     {
         "a manager's figures give way": (at_manager(*BREAK), "accept: affirmation B1"),
-        "before matching/3 they are replaced": (
-            at_manager(*BREAK, gives_way=False),
-            "accept: instruction M1 200 100, calculation M1 20132 10011",
-        ),
         "a broker's are replaced": (at_broker(*BREAK), "accept: notice B1, confirmation B1 20022 10011"),
         "withheld figures": (at_manager(*BREAK, waits=True), ""),
         "nothing is open": (at_manager(*BREAK, is_open=False), ""),
@@ -124,11 +120,11 @@ PURCHASE = instruction(Movement.RECEIVE)
             "accept: confirmation B2 30033, cancellation B3",
         ),
         "a fund in two own parts counts once": (
-            at_manager(report("F1 300"), figures("F1 150 price=99, F1 150 price=101"), gives_way=False),
+            at_manager(report("F1 300"), figures("F1 150 price=99, F1 150 price=101"), block_differs=True),
             "accept: instruction M1 300, calculation M1 30033",
         ),
         "an agreed fund stays": (
-            at_manager(report(DEARER), figures("F1 200, F2 100 tax=2"), matched={F2}, gives_way=False),
+            at_manager(report(DEARER), figures("F1 200, F2 100 tax=2"), matched={F2}, block_differs=True),
             "accept: instruction M1 200 100, calculation M1 20132 10012",
         ),
         "one of the messages would be invalid": (at_broker(report(), single("F1 100, F2 100", "M1")), ""),

@@ -13,7 +13,7 @@ from node.consortium.setup.page_settings import Act
 from node.workflow.trade_actions.offers import REFERENCE_CHARACTERS
 
 
-@pytest.fixture(params=["matching/1", "matching/2", "matching/3", NEWEST])
+@pytest.fixture(params=["matching/8", NEWEST])
 def talk(request: pytest.FixtureRequest) -> Talk:
     return Talk(Replica(contract=request.param))
 

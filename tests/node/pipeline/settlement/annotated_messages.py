@@ -1,12 +1,9 @@
-"""Turns chains and conditions into annotations, for the matching versions that have no field for them."""
+"""Messages with chains and conditions as earlier releases put them on the ledger."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 
-from adapters.mapping.settlement_parties import PARTY_CODE
 from canonical.chain_comparison import flatten_side
-from canonical.contracts import WITH_AGREED_TRADE
-from canonical.message import ExecutionNotice, Message, Role
+from canonical.message import Message, Role
 from canonical.settlement.annotations import (
     Annotation,
     AnnotationKind,
@@ -18,52 +15,16 @@ from canonical.settlement.annotations import (
 )
 from canonical.settlement.conditions import annotate_conditions
 from canonical.settlement.participants import (
-    Participant,
     find_custodian,
-    format_participant,
     is_bic,
-    is_same_participant,
 )
 from canonical.trade import Settlement, SettlementSide
+from node.pipeline.writers.native_settlement import has_chains_or_conditions
 
 
-def number_agents(message: Message) -> Message:
-    """Move an agent named as "SCHEME/number" to `participant`, where the standards' readers put it."""
-    return with_settlements(message, [one and _number_agents(one) for one in list_settlements(message)])
-
-
-def _number_agents(details: Settlement) -> Settlement:
-    for role in Role:
-        side: SettlementSide | None = getattr(details, role.value)
-        if side is None or not (code := PARTY_CODE.fullmatch(side.agent or "")):
-            continue
-        number = format_participant(Participant(code[1], code[2]), details.place)
-        if is_same_participant(code[0], side.participant or number, details.place):
-            chain = side.chain and (replace(side.chain[0], party=None), *side.chain[1:])
-            side = side.model_copy(update={"agent": None, "participant": number, "chain": chain})
-            details = details.model_copy(update={role.value: side})
-    return details
-
-
-def has_chains_or_conditions(message: Message) -> bool:
-    """Return whether a message has settlement fields that matching/6 introduced."""
-    if isinstance(message, ExecutionNotice):
-        return message.settlement is not None
-    return any(
-        one.conditions or (one.broker and one.broker.chain) or (one.investor and one.investor.chain)
-        for one in list_settlements(message)
-        if one is not None
-    )
-
-
-def has_unknown_settlement(message: Message, contract: str | None) -> bool:
-    """Return whether a message has such fields, and this matching version has not."""
-    return (contract or "").partition(":")[0] not in WITH_AGREED_TRADE and has_chains_or_conditions(message)
-
-
-def fit_settlement(message: Message, contract: str | None) -> Message:
-    """Move unknown fields into annotations, for which the release check holds the instructions concerned."""
-    if not has_unknown_settlement(message, contract) or message.author is None:
+def with_annotations(message: Message) -> Message:
+    """Turn chains and conditions into annotations, as the ledger has them before matching/6."""
+    if not has_chains_or_conditions(message) or message.author is None:
         return message
     parts, stated = list_parts(message), list_settlements(message)
     terms, found = getattr(message, "terms", None), list(read_annotations(message))
