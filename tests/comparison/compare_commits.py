@@ -45,7 +45,7 @@ PRODUCT = ("adapters", "canonical", "conf", "mappings", "node")
 HELPERS = ("tests/scenes", "tests/simulation")
 ALIASES = "tests/aliases"
 ANNOUNCEMENTS = "node/pipeline/replica/announcements.py"
-VERSIONS = (6, 5)
+VERSIONS = (9, 8)
 KINDS = {
     "shared": "shared conversations",
     "random": "random conversations",
@@ -86,7 +86,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
     )
     parser.add_argument("earlier", help="a release, such as 0.5.0, or a commit")
     parser.add_argument("--quick", action="store_true", help="a sample: about a minute for each tree")
-    parser.add_argument("--only", default="", metavar="REGEX", help="only these cases, such as 'seed 6'")
+    parser.add_argument("--only", default="", metavar="REGEX", help="only these cases, such as 'seed 9'")
     parser.add_argument("--ignore", metavar="REGEX", help="places that are meant to differ; they are counted")
     parser.add_argument("--jobs", type=int, default=1, help="the number of processes")
     parser.add_argument(

@@ -1,6 +1,6 @@
 """The cases of a comparison, each on a new network in virtual time. Run as a script, it records some.
 
-A case is named "KIND VERSION ARGUMENT...", such as "seed 6 12": simulation seed 12 on matching/6.
+A case is named "KIND VERSION ARGUMENT...", such as "seed 9 12": simulation seed 12 on matching/9.
 """
 
 import asyncio

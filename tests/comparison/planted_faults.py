@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-RANDOM, RESENT = "random 6 2 6", "resent 6 0 2"
+RANDOM, RESENT = "random 9 2 6", "resent 9 0 2"
 FAULTS = {
     "a wrong code in an instruction": (
         ("mappings/mt/MT541.toml", 'value = "ACTU"', 'value = "PREM"'),

@@ -18,7 +18,6 @@ from week_provider import Network, run_network, tuned
 from week_setup import Setup, add_settings, write_table
 from week_traffic import Firm, Message, Ssi, Week
 
-from canonical.contracts.facade import Feature, has_feature
 from node.consortium.setup.genesis import NEW_NETWORK_DEFAULTS
 from node.core.base.private_file import write_private
 
@@ -32,7 +31,7 @@ _SAVED = Path("network.pickle")
 async def set_up_network(pairs: Pairs, providers: int, version: str) -> None:
     """Set a network up in the current folder, and save its ledger there. The rehearsals are left out."""
     virtual_time.begin()
-    week, ledger = describe_firms(pairs, version), MemoryLedger()
+    week, ledger = describe_firms(pairs), MemoryLedger()
     setup = MatrixSetup(week, providers)
     with (
         tuned(),
@@ -109,22 +108,16 @@ class MatrixSetup(Setup):
         return write_table("securities.csv", bonds + shares)
 
 
-def describe_firms(pairs: Pairs, version: str) -> Week:
+def describe_firms(pairs: Pairs) -> Week:
     """Describe the firms as on their onboarding forms, with a plain trade of each style as their samples."""
     firms = [_describe_firm(code, pairs) for code in FIRMS if any(code in pair for pair in pairs)]
     samples = (
         Message(CLOSE, DAY, firm.code, raw, (), f"{firm.code}.{FIRMS[firm.code].extension}")
         for firm in firms
-        for raw in _list_samples(firm.code, version)
+        for raw in write_samples(firm.code)
     )
     ssis = (ssi for firm in firms for ssi in describe_ssis(firm))
     return Week((DAY,), "YAKUJO", {"US": "America/New_York"}, (*firms,), (), (*ssis,), (*samples,), (), None)
-
-
-def _list_samples(code: str, version: str) -> list[bytes]:
-    if code == "isfb" and not has_feature(version, Feature.LINES):  # its own would stop `client add`
-        return [one.replace(b"ISOBUS33", b"ISFBUS33") for one in write_samples("isob")]
-    return write_samples(code)
 
 
 def _describe_firm(code: str, pairs: Pairs) -> Firm:

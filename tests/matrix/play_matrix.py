@@ -5,7 +5,7 @@
     # one, with its messages
     scripts/matrix --cell AS/rows/one/realloc/replace/rebook/manager -v --keep build/matrix
     # a seeded part, under another version
-    scripts/matrix --sample 100 --version matching/7
+    scripts/matrix --sample 100 --version matching/8
     # all cells: about twelve processor minutes
     scripts/matrix --save build/cells.json --write-known
 
@@ -59,7 +59,7 @@ from matrix_report import (
 )
 from matrix_styles import Cell, choose_few, list_added, list_shared, parse_cell
 
-from canonical.contracts import CONTRACTS, DRAFTS, NEWEST
+from canonical.contracts import CONTRACTS, DRAFTS, NEWEST, takes_new_messages
 from node.pipeline.contracts.identity import RELEASED
 
 
@@ -117,7 +117,8 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     add("--only", choices=("shared", "added"), help="play only these cells")
     add("--sample", type=int, metavar="N", help="play a seeded part that has each value")
     add("-v", "--verbose", action="store_true", help="print each conversation")
-    add("--version", default=NEWEST, choices=CONTRACTS, metavar="matching/N", help="by default the newest")
+    versions = list(filter(takes_new_messages, CONTRACTS))
+    add("--version", default=NEWEST, choices=versions, metavar="matching/N", help="by default the newest")
     add("--keep", type=Path, metavar="FOLDER", help="save the set-up there, and use it again")
     add("--save", type=Path, metavar="FILE", help="save the outcomes")
     add("--load", type=Path, metavar="FILE", action="append", help="report saved outcomes; repeatable")

@@ -251,6 +251,7 @@ def test_stories_with_a_guest(tmp_path):
 
 @pytest.mark.scene
 @pytest.mark.timeout(900)
+@pytest.mark.usefixtures("earlier_intake")
 def test_a_matching_without_drafts_takes_one_correction_of_a_file_at_a_time(tmp_path):
     [faults] = play(["AS rows replace replace: price manager realloc manager"], tmp_path, 1, "matching/7")
     assert "Your earlier correction of this trade awaits the counterparty's consent" in faults

@@ -26,7 +26,7 @@ MISSING_STEPS = {"ackb": "but no confirmation", "calcm": "neither amounts nor af
 async def test_only_a_missing_step_is_an_obstacle(code, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     pair = (code, "fixm") if FIRMS[code].role == "broker" else ("fixb", code)
-    setup = MatrixSetup(describe_firms([pair], NEWEST), 1)
+    setup = MatrixSetup(describe_firms([pair]), 1)
     firm = setup.firms[code]
     await setup.found_network()
     options = (*setup._describe(firm), *setup.options[code], "--securities", setup.write_securities())
@@ -45,7 +45,7 @@ async def test_a_firm_that_another_provider_has_admitted_causes_no_false_obstacl
 ):
     monkeypatch.chdir(tmp_path)
     virtual_time.begin()
-    setup, ledger = MatrixSetup(describe_firms([("isob", "mtm")], NEWEST), 2), MemoryLedger()
+    setup, ledger = MatrixSetup(describe_firms([("isob", "mtm")]), 2), MemoryLedger()
     first, second = (setup.firms[code] for code in order)
     here, there = setup.get_home(first), setup.get_home(second)
     with tuned():
@@ -80,7 +80,7 @@ async def rehearse(setup, firm):
 async def test_a_sponsor_is_rehearsed_with_its_guests_own_ssis(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     await set_up_network(pairs := [("rowb", "guest")], 1, NEWEST)
-    sponsor, sample = describe_firms(pairs, NEWEST).firms[0], tmp_path / "rowb.csv"
+    sponsor, sample = describe_firms(pairs).firms[0], tmp_path / "rowb.csv"
     sample.write_text(sample.read_text().replace("FIXMUS33", "GUESUS33"))
     options = ("--sample", sample, "--institution", sponsor.lei, *FIRMS["rowb"].options)
     options += ("--answer=correction=page", "--answer=cancellation=page")  # its sample has no change

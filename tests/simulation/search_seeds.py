@@ -38,7 +38,7 @@ from simulated_members import ALL_FAULTS
 from simulation import simulate
 from simulation_plan import add_guests, add_outages, draw_plan
 
-from canonical.contracts import CONTRACTS, NEWEST
+from canonical.contracts import CONTRACTS, NEWEST, takes_new_messages
 
 
 def search(arguments: Sequence[str]) -> int:
@@ -79,7 +79,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     add(
         "--matching",
         default=NEWEST,
-        choices=list(CONTRACTS)[2:],
+        choices=list(filter(takes_new_messages, CONTRACTS)),
         metavar="VERSION",
         help=f"default: {NEWEST}",
     )

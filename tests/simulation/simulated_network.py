@@ -288,8 +288,7 @@ async def wait_for(condition: Callable[[], object], seconds: float = PATIENCE_SE
 @cache
 def _found(topology: int, matching: str, wait: int | None) -> Network:
     rules = {} if wait is None else {"provisional_after_seconds": wait}
-    if matching >= "matching/4":
-        rules["agreeing"] = OPEN_FIGURES
+    rules["agreeing"] = OPEN_FIGURES
     until = DAY + timedelta(days=200)
     alone = {"replicas": 1} if topology == LONE else None
     return founded(

@@ -113,10 +113,7 @@ def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> Simul
         backup=chance.random() < 0.3,
         unmarked=chance.choice([None, "agent", "bank-a", "bank-b"]),
         private_codes=chance.random() < 0.5,
-        # Only matching/6 and later accept the desks' securities, which the network does not list.
-        desks=tuple(draw_habits(chance.randrange(1_000_000)) for _ in range(chance.choice([0, 4])))
-        if matching >= "matching/6"
-        else (),
+        desks=tuple(draw_habits(chance.randrange(1_000_000)) for _ in range(chance.choice([0, 4]))),
     )
     topology = plan.chance("members").choice([None, None, LONE, LONE, 3, 4])
     needs_three = plan.standby is not None or "clock-step" in plan.faults

@@ -51,7 +51,7 @@ def test_a_harmless_change_shows_no_difference(original: Path, tmp_path: Path, c
 
 
 def test_a_case_that_fails_on_both_trees_is_no_proof(original: Path, tmp_path: Path):
-    recordings = record(original, ["random 6 no-number 1"])
+    recordings = record(original, ["random 9 no-number 1"])
     assert report(recordings, recordings, ".", tmp_path / "differences.txt") == 2
 
 

@@ -38,7 +38,7 @@ print(found.digest().hex())
 
 def admit(folder: Path, count: int) -> tuple[NetworkState, list[str]]:
     """Have a lone provider admit guests, and return its state and its acts."""
-    state = NetworkState(founded({"sp1": FIRMS}, "matching/5", plan={"replicas": 1}))
+    state = NetworkState(founded({"sp1": FIRMS}, plan={"replicas": 1}))
     admission, acts = GuestAdmission("sp1", state, KeyRing(keys_of("sp1", FIRMS))), []
     admission.settings = GuestSettings(sponsors=(BROKER,))
     with closing(open_store(folder / f"{count}.sqlite")) as connection:

@@ -95,9 +95,9 @@ def test_a_reverted_fix_is_found(name: str, monkeypatch: pytest.MonkeyPatch):
 
 
 def test_a_seed_repeats_in_another_process():
-    story = simulate(draw_plan(6, list(ALL_FAULTS), "matching/5"))
+    story = simulate(draw_plan(6, list(ALL_FAULTS), "matching/8"))
     assert story.finding is None, story.format()
-    command = [SCRIPT, "6", "--matching", "matching/5", "--full"]
+    command = [SCRIPT, "6", "--matching", "matching/8", "--full"]
     environment = {**os.environ, "PYTHONHASHSEED": "2"}
     done = subprocess.run(command, capture_output=True, text=True, check=True, env=environment)
     assert "publishes block" in done.stdout
