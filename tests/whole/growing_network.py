@@ -8,7 +8,7 @@ from pathlib import Path
 
 from consortium import CONF, Consortium, done
 from scenes.nodes.running_node import as_data, free_ports, until
-from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
+from scenes.releases.released_nodes import RELEASED, unpacked, vote_for_new_messages, with_free_ports
 
 MEMBERS = ("sp1", "sp2", "sp3")
 FIRST_TRADE = 101  # beyond those of the released node
@@ -33,6 +33,12 @@ class GrowingNetwork(Consortium):
         """Start a node, without waiting for it."""
         self.daemons[sp].start()
         self.stack.callback(self.daemons[sp].end)
+
+    def start_founder(self) -> None:
+        """Start sp1, and have it vote for a matching version that takes new messages."""
+        self.start("sp1")
+        self.daemons["sp1"].wait_until_it_runs()
+        vote_for_new_messages(self.folder("sp1"))
 
     def crash(self, sp: str) -> None:
         """Kill a node and start it again."""

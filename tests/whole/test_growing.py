@@ -29,8 +29,7 @@ def test_one_provider_grows_to_three_under_traffic(tmp_path: Path, stack: ExitSt
     network = GrowingNetwork(tmp_path, stack)
     for sp, host in hosts.items():
         network.hosts[sp], network.daemons[sp].program = host.address, (*host.prefix, YAKUJO)
-    network.start("sp1")
-    network.daemons["sp1"].wait_until_it_runs()
+    network.start_founder()
     founded = as_data("network", "members", network.folder("sp1"))["network"]
     for sp in MEMBERS[1:]:
         network.invite(sp)
@@ -67,8 +66,7 @@ def go_on_without(network: GrowingNetwork, stopped: str) -> None:
 def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack):
     network = GrowingNetwork(tmp_path, stack)
     founder = network.folder("sp1")
-    network.start("sp1")
-    network.daemons["sp1"].wait_until_it_runs()
+    network.start_founder()
     network.trade()
     done(
         "network",

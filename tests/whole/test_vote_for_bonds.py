@@ -1,4 +1,4 @@
-"""A network that release 7470dd4 has left with open trades votes for matching/5, and these go on."""
+"""A network that release 7470dd4 has left with open trades votes for matching/8, and these go on."""
 
 import json
 from pathlib import Path
@@ -34,10 +34,9 @@ def test_open_trades_go_on_after_the_vote(tmp_path: Path):
     bonds = tmp_path / "bonds.csv"
     bonds.write_text(BONDS, encoding="utf-8")
     with Daemon(folder) as daemon:
-        until(lambda: yakujo("node", "finalize", folder).returncode == 0)
-        until(lambda: "matching/5" in str(as_data("network", "decisions", folder)["installed"]))
-        assert "need matching/5: vote on it first" in yakujo("propose", "master-data", bonds, folder).stderr
-        assert as_data("propose", "contract", "matching/5", folder)["in_effect"]
+        until(lambda: "matching/8" in str(as_data("network", "decisions", folder)["installed"]))
+        assert "vote on it first" in yakujo("propose", "master-data", bonds, folder).stderr
+        assert as_data("propose", "contract", "matching/8", folder)["in_effect"]
         assert as_data("propose", "master-data", bonds, folder)["in_effect"]
         late = (("A20261120-1", "A20261120-2"), ("ORDER-1", "ORDER-2"), ("7203", "6758"))
         corrected = (
@@ -51,7 +50,7 @@ def test_open_trades_go_on_after_the_vote(tmp_path: Path):
         until(lambda: statuses(as_data("trade", "list", folder)) == expected)
         assert {one["trade"] for one in as_data("trade", "list", folder)} == {one["trade"] for one in before}
         used = [name.partition(":")[0] for name in as_data("trade", "stats", folder)["contracts"]]
-        assert used == ["matching/4", "matching/5"]
+        assert used == ["matching/4", "matching/8"]
     shown = yakujo("data", "securities", folder, "--search", "jgb").stdout
     assert shown == "JP1103001AA0  JGB 2030\n  government bond; 1.35% half-yearly until 2030-10-10; japan\n"
     audited = yakujo("ledger", "audit", folder)

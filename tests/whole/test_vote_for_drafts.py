@@ -1,12 +1,14 @@
-"""Three members vote from matching/7 to matching/8 while trades are open, agreed and changing."""
+"""Three members upgrade, and vote from matching/7 to 8, while trades are open, agreed and changing."""
 
 import re
 from contextlib import ExitStack
 from unittest.mock import patch
 
+from api_firms import build_earlier_program
 from consortium import CONF, SERVED, Consortium, done, level
 from growing_network import INSTRUCTION, NET_AMOUNTS, SETTLEMENT_COLUMNS
-from scenes.nodes.running_node import as_data, until
+from scenes.nodes.network_setup import allow_earlier_versions
+from scenes.nodes.running_node import YAKUJO, as_data, until
 from scenes.peers.fix_peers import fix_text
 from scenes.settlement.instructed_custodians import status
 
@@ -21,12 +23,13 @@ class VotingNetwork(Consortium):
     """The broker at sp1, and the manager with its custodian at sp2. A trade's number is in its accounts."""
 
     def start(self, stack: ExitStack) -> None:
-        """Found the network with matching/7, and run it."""
-        with patch.dict(NEW_NETWORK_DEFAULTS, contract="matching/7"):
+        """Found the network with matching/7, and run it with the last release that reads messages on that."""
+        with allow_earlier_versions(), patch.dict(NEW_NETWORK_DEFAULTS, contract="matching/7"):
             self.found()
         self.serve("sp2", "custodian")
         self.confirmed = set[str]()
         for sp in SERVED:
+            self.daemons[sp].program = (build_earlier_program("0.10.0"),)
             self.daemons[sp].start()
             stack.callback(self.daemons[sp].end)
         for sp in SERVED:
@@ -94,6 +97,11 @@ def test_nothing_is_lost_or_sent_twice(tmp_path):
     with ExitStack() as stack:
         network.start(stack)
         before = open_trades_under_7(network)
+        for daemon in (network.daemons[sp] for sp in SERVED):
+            daemon.end()
+            daemon.program = (YAKUJO,)
+            daemon.start()
+            daemon.wait_until_it_runs()
         network.told("propose", "contract", "matching/8", network.folder("sp3"))
         network.send_report(DURING_THE_VOTE)
         network.send_allocation(DURING_THE_VOTE)

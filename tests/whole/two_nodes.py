@@ -28,9 +28,8 @@ class TwoNodes(GrowingNetwork):
         edit(old / "node.toml", page={"port": free_ports(1), "approvals": approvals})
         if has_api:
             edit(old / "node.toml", api={"port": free_ports(1)})
-        self.start(OLD)
+        self.start_founder()
         self.trade()
-        done("node", "finalize", old)
         done("network", "invite", NEW, old, "--own", "--host", "127.0.0.1", "--output", invitation)
         done("network", "join", invitation, new, "--host", "127.0.0.1", "--port", str(free_ports(3)))
         self.told("network", "admit", self.card(NEW), old, *WAIT)

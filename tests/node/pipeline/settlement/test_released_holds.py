@@ -5,8 +5,10 @@ from contextlib import closing
 from pathlib import Path
 
 from scenes.ledger.new_codes import declare_fund
+from scenes.ledger.versions import BY_NAME, activate, vote
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.nodes.scene import PACE, running, until
+from scenes.nodes.upgrades import finalize_all
 from scenes.releases.released_holds import (
     CHANGE_REQUESTED,
     CORRECTION_REQUESTED,
@@ -32,12 +34,14 @@ from node.workflow.action_handlers.dispatcher import ActionDispatcher
 async def test_the_upgrade_ends_no_hold_and_the_waiting_message_continues(tmp_path: Path):
     scene = await unpack_holds(tmp_path)
     async with running(scene):
-        await scene.settled()
+        await finalize_all(scene)
+        await vote(scene, activate(BY_NAME["matching/8"]), "sp1", "sp2")
         await asyncio.sleep(3 * PACE.look)
         await scene.settled()
         await assert_plans_at_rest(scene)
-        sent = [[one[:2] for one in list_instructions(node)] for node in scene.nodes.values()]
-        assert sent == [[], [(IN_TRANSIT, "NEWM")], [(IN_TRANSIT, "CANC")]]
+        sent = [[one[:3] for one in list_instructions(node)] for node in scene.nodes.values()]
+        # The instruction at 1,000 yen is withdrawn from its queue, so only the amended one leaves.
+        assert sent == [[], [], [(IN_TRANSIT, "NEWM", IN_TRANSIT * 1001)]]
         assert PRIVATE in {trade for trade, *_ in read_recorded(scene.sp2)["sent"]}
         assert len(scene.sp1.rows("SELECT 1 FROM waiting_message")) == 2
         with closing(scene.sp2.reading()) as connection:
@@ -51,7 +55,8 @@ async def test_an_upgraded_hold_ends_with_its_cause_and_its_instruction_leaves_o
     for node in (scene.sp1, scene.sp2):
         node.desk = ActionDispatcher(node.settings, node.network)
     async with running(scene):
-        await scene.settled()
+        await finalize_all(scene)
+        await vote(scene, activate(BY_NAME["matching/8"]), "sp1", "sp2")
         stored = set(scene.sp2.rows("SELECT reference FROM hold"))
         recorded = read_recorded(scene.sp2)["held"]
         assert {(one,) for trade, one in recorded.items() if int(trade) != UNWRITTEN} <= stored
