@@ -31,7 +31,7 @@ class Founder(GrowingNetwork):
             settings = self.node / "node.toml"
             settings.write_text('mirror_folder = "../mirror"\n' + settings.read_text())
         self._connect_clients()
-        self.resume("sp1")
+        self.start_founder()
         done("keys", "reader", root / "key", "--name", "backups")
         done("backup", "take", root / "backups", self.node, "--reader", root / "key/reader.toml")
 
