@@ -139,7 +139,9 @@ def price_evidence(document: Tree, price_unit: Decimal) -> PriceEvidence:
     """Tell the completion of a message that its prices are per unit by now, so that it infers nothing."""
     is_bond = "bond" in document["terms"]
     in_percent = is_bond and price_unit == PERCENT
-    return PriceEvidence(in_percent=in_percent, per_unit=not in_percent, is_face=is_bond or None)
+    return PriceEvidence(
+        in_percent=in_percent, per_unit=not in_percent, is_face=is_bond or None, is_decided=True
+    )
 
 
 def may_deduct_interest(values: Mapping[str, Any]) -> bool:

@@ -47,7 +47,7 @@ class PriceEvidence:
     not say. has_bond_sign: it has a field that shares lack, such as a maturity. always_percent: it names a
     kind of bond that is never traded by the piece. may_be_pence: its mapping may divide by 100 to turn pence
     into pounds. minor_unit: the code of the minor unit of its prices, such as GBX. in_pieces: it counts and
-    prices by the piece.
+    prices by the piece. is_decided: a table's reader has decided whether it is a bond, or asked its user.
     """
 
     in_percent: bool = False
@@ -58,6 +58,7 @@ class PriceEvidence:
     may_be_pence: bool = False
     minor_unit: str = ""
     in_pieces: bool = False
+    is_decided: bool = False
 
 
 NO_EVIDENCE: Final = PriceEvidence()
@@ -128,7 +129,7 @@ def _apply_price_unit(
 
 def mark_listed_face(document: Tree, evidence: PriceEvidence, listed: QuantityType | None) -> None:
     """Mark a bond that the provider's list gives no kind, so that the counterparty's node learns of it."""
-    if listed is QuantityType.FACE_AMOUNT and evidence.is_face is not False:
+    if listed is QuantityType.FACE_AMOUNT and evidence.is_face is not False and not evidence.is_decided:
         if all(price["value"] <= FACE_PRICE_MAX for _, price in _prices(document)):
             document["terms"].setdefault("bond", {})
 

@@ -230,3 +230,21 @@ def test_a_mapped_file_without_market_or_currency(state, tmp_path, is_japan_code
 def test_the_market_of_settlement(state, isin, currency, venue, country):
     countries = choose_countries(state.securities, isin, StatedFacts(venue=venue, currency=currency))
     assert find_settlement_country(countries, isin, currency) == country
+
+
+@pytest.mark.parametrize(("unit", "is_bond"), [("0.01", True), ("1", False)])
+def test_a_users_answer_decides_whether_a_listed_face_amount_is_marked_as_a_bond(tmp_path, unit, is_bond):
+    known, isin = NetworkState(founded(SERVED)), "JP1103451GC0"
+    known.cross_reference = open_cross_reference(tmp_path)
+    (tmp_path / "list").write_text(f"isin,kind\n{isin},bond\n")
+    import_securities(tmp_path / "list", tmp_path, known.securities, ImportOptions(since=date(2026, 1, 1)))
+    text = (
+        "Broker,ISIN,Side,Trade Date,Settlement Date,Currency,Price,Fund,Quantity\n"
+        f"BRKAJPJT,{isin},Buy,2026-11-20,2026-11-25,JPY,1.02,F1,1000000\n"
+    )
+    view, answers = SimpleNamespace(**vars(empty_view()) | {"network_state": known}), {}
+    for _ in range(4):
+        preview = preview_upload(view, INVESTOR, Upload("trades", text.encode(), date(2026, 11, 20)), answers)
+        answers |= {one.key: unit if one.topic == "price_unit" else one.proposed for one in preview.form.open}
+    [trade] = preview.trades
+    assert (trade.draft.messages[0].terms.bond is not None) == is_bond
