@@ -8,6 +8,7 @@ Choosing the version:
 
 Matching:
     matcher                          validates submissions and passes them to the matching version
+    unsupported_fields               the entries that an earlier version cannot hold, and so skips
     records                          the state of all trades
     colliding_ids                    keeps apart two relationships' halves that have the same id
     submissions                      stores submissions and their outcomes

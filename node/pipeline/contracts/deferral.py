@@ -66,11 +66,6 @@ class DeferralQueue:
         """Whether matching is deferred for all relationships."""
         return self._count > len(self._held_positions)
 
-    @property
-    def chosen(self) -> str | None:
-        """The name or id of the matching version for the next entry; None if matching is stopped."""
-        return self._reported[0] if self._reported is not None else None
-
     def load_stored(self, connection: sqlite3.Connection) -> None:
         """Load the number of deferred entries from the store, and clear all holds."""
         (self._count,) = connection.execute("SELECT COUNT(*) FROM deferred").fetchone()

@@ -118,12 +118,6 @@ def _load_superseded(connection: sqlite3.Connection, side: str) -> dict[str, Any
     return json.loads(_record(connection, history_key(side)) or "{}").get("superseded") or {}
 
 
-def find_pending_change(connection: sqlite3.Connection, *sides: Half) -> Change | None:
-    """Return the change request that awaits consent on the agreed trade with these sides, or None."""
-    records = (_record(connection, change_key(each.id)) for each in sides)
-    return next((Change.model_validate_json(kept) for kept in records if kept is not None), None)
-
-
 def list_pending_changes(connection: sqlite3.Connection) -> dict[str, Change]:
     """Return all change requests that await consent, by trade. Such trades are never archived."""
     query = "SELECT key, value FROM state WHERE key > 'change/' AND key < 'change0' AND class = 'Change'"

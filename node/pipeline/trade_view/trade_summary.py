@@ -13,6 +13,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from canonical.agreed.record import AgreedTrade
+from canonical.contracts import WITHOUT_SETTLEMENT_DETAILS
 from canonical.contracts.facade import Half, Trade, Values, block_values, trade_key
 from canonical.message import Role
 from canonical.result import BlockState, Result, TradeStatus
@@ -38,7 +39,6 @@ OPEN = (
 _DECIDED = (
     "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
 )
-_COUNT_NO_LONE_FUNDS = ("matching/1:", "matching/2:")
 _UNMATCHED = TradeProgress(TradeStatus.UNMATCHED, None, 0, 0)
 
 
@@ -162,7 +162,7 @@ def _summarize_all(
         finality, contract = openings.get(first.opened, ("", None))
         if finality == UNKNOWN and not first.agreed:
             now = now._replace(status=TradeStatus.UNKNOWN)
-        if not now.funds_total and contract is not None and not contract.startswith(_COUNT_NO_LONE_FUNDS):
+        if not now.funds_total and contract and contract.partition(":")[0] not in WITHOUT_SETTLEMENT_DETAILS:
             now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
         sources = [one.source for half in halves for one in half.statements]
         authored = [(one.author, one.reference, one.raw) for one in sources]
