@@ -96,8 +96,8 @@ class StoreDowngradedError(StoreOutdatedError):
     """The store is a stub that a release up to 0.10.0 has written to go back; the ledger has the rest."""
 
     mend = (
-        "`yakujo node downgrade` has written it for an earlier release. To continue with that one, run its"
-        " `yakujo restore FOLDER`; to stay with this release, run `yakujo node replace-store FOLDER`"
+        "`yakujo node downgrade` has written it for an earlier release. To continue with this release, run"
+        " `yakujo node replace-store FOLDER`"
     )
 
 

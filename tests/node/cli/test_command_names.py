@@ -27,10 +27,6 @@ TEXTS = (
     "README.md",
     "ARCHITECTURE.md",
 )
-ABOUT_EARLIER_RELEASES = {
-    "docs/operators/upgrade.md",
-    "node/core/store/file.py",
-}
 GENERATED_FROM_HELP = "docs/appendix/commands.md"
 DOMAIN_LABEL = re.compile(r"`yakujo [a-z ]+ 1\b")  # part of a digest or a key, so it never changes
 FIRST_WORD = re.compile(r'`yakujo(?: |[ "]*\n\s*(?:f?"|#)? ?)([a-z][a-z-]*)')  # also across a line's end
@@ -83,7 +79,7 @@ def test_texts_name_only_listed_commands():
     paths = {path for name in TEXTS for path in (ROOT / name, *(ROOT / name).rglob("*"))}
     found = [
         f"{path.relative_to(ROOT)}: {name}"
-        for path in paths - {ROOT / name for name in (*ABOUT_EARLIER_RELEASES, GENERATED_FROM_HELP)}
+        for path in paths - {ROOT / GENERATED_FROM_HELP}
         if path.suffix in {".py", ".md", ".toml", ".yml", ".json", ".html", ".service"}
         for name in FIRST_WORD.findall(DOMAIN_LABEL.sub("", path.read_text("utf-8", errors="replace")))
         if name not in {one.name for one in COMMANDS}
