@@ -12,7 +12,7 @@ FAULTS = {
     "an incomplete instruction is not held": (
         ("canonical/settlement/would_fail.py", "\ndef lacking(", "\nlacking = lambda _: ()\ndef unused("),
         RANDOM,
-        "holds",
+        "dispatches .hold",
     ),
     "a resend is taken for a new message": (
         ("node/pipeline/inbound/resends.py", "if not sent.reference or", "if sent.reference or"),

@@ -74,7 +74,6 @@ READERS = {
     "node/pipeline/trade_view/store_snapshot.py": "follows the outcomes row by row",
     "node/reporting/stats/store_extract.py": "copies some trades' rows for the reports",
     "node/operations/upgrade/recent_work.py": "chooses a sample in the tables of any release",
-    "node/operations/upgrade/message_trial.py": "finds an arrival's ledger position in that sample",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
 
