@@ -291,6 +291,7 @@ SETTINGS: Final = {
     "capabilities/": Setting("pipeline.publishing.capabilities"),
     "upgrade/": Setting("pipeline.publishing.upgrade_state"),
     "upgrade awaits": _unsalvaged("reporting.inspection.upgrade_status", "the hosts are asked again"),
+    "kept unread": Setting("pipeline.publishing.suspension", is_local=True),
     "skipped later": Setting("pipeline.publishing.later_entries"),
     "salt/": Setting("pipeline.history.generations"),
     "under way/": Setting("pipeline.replica.invalid_blocks"),

@@ -37,6 +37,7 @@ from node.pipeline.history.message_state import is_processed
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_replies import reject_part
+from node.pipeline.publishing.suspension import find_last_kept_unread
 from node.pipeline.tables.answered_file import read_answers
 
 INTERNAL_ERROR: Final = Problem(
@@ -155,15 +156,15 @@ def queue_rereading(connection: sqlite3.Connection, one: RejectedSource) -> None
 def find_first_receipts(
     connection: sqlite3.Connection, arrivals: Iterable[StoredArrival], again: Collection[int]
 ) -> dict[int, int]:
-    """Return when the arrivals that are not read for the first time were first received, by their numbers.
+    """Return when the arrivals that are read again, or after a suspension, were first received.
 
     again: those that are resumed or retried. A file that goes on after an answer names its first arrival.
     """
-    found = dict[int, int]()
+    found, last_kept = dict[int, int](), find_last_kept_unread(connection)
     for one in arrivals:
         original = read_answers(one.raw).original
         first = raw_table.find(connection, one.client, original) if original else None
-        if first is not None or one.id in again:
+        if first is not None or one.id in again or one.id <= last_kept:
             found[one.id] = raw_table.read_sender(connection, first or one.id)[1]
     return found
 

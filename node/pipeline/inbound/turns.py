@@ -29,6 +29,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import list_queued_sizes
+from node.pipeline.publishing.suspension import note_kept_unread
 
 PORTION_MAX: Final = 16  # arrivals of a firm's systems or staff
 PORTION_BYTES_MAX: Final = 24_000
@@ -94,13 +95,12 @@ class IntakeTurns:
                 lanes[find_lane(client)].append(name)
         self._waiting = {lane: since for lane, since in self._waiting.items() if lane in lanes}
         scale = workload.read_portion_scale(connection) if lanes else 1
-        held = set(lanes)
-        if held and not self._is_suspended(connection):
-            held = {
-                one
-                for one in held
-                if one.kind != "third parties" and self._awaits_grant(connection, one.firm)
-            }
+        if lanes and self._is_suspended(connection):
+            held = set(lanes)
+            note_kept_unread(connection)
+        else:
+            own = (one for one in lanes if one.kind != "third parties")
+            held = {one for one in own if self._awaits_grant(connection, one.firm)}
         self.on_hold = frozenset(name for lane in held for name in lanes[lane])
         ready = [lane for lane in lanes if lane not in held and self._has_room(connection, lane, scale)]
         self.is_waiting = len(ready) < len(lanes)

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from adapters.clock import epoch_microseconds
 from canonical.chain_comparison import flatten_side
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
@@ -25,6 +26,7 @@ from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
 from node.pipeline.publishing.outbox import find_key_day
+from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt, is_dismissed
 from node.pipeline.settlement.checks import BasisReader, InstructionChecks
 from node.pipeline.settlement.custodian_coverage import choose_unrouted_hold
@@ -347,6 +349,9 @@ class InstructionDispatcher:
             addressees=addressees,
             may_be_known=may_be_known,
             is_in_transit=is_in_transit,
+            withheld_since=epoch_microseconds()
+            if list_outdated_nodes(connection, self._network_state)
+            else 0,
             outcome=result.id,
             source=find_source(result),
         )

@@ -253,12 +253,13 @@ class DispatchReader:
         now = epoch_microseconds()
         about = (ANSWER, record.outcome, f"{record.function} instruction", record.source)
         delivered = now + 1 if record.is_delivered else now if self._is_history(record) else None
+        queued = record.withheld_since or now  # so that a wait past its settlement date is noticed
         for client, _, messages in record.addressees:
             if self._deliveries.is_of_other_firm(client, record.row.institution):
                 continue
             for number, raw in enumerate(messages):
                 name = f"{record.reference}-{number}-{client}"
-                delivery_table.insert(connection, (name, client, *about, raw, now, delivered))
+                delivery_table.insert(connection, (name, client, *about, raw, queued, delivered))
                 if record.may_be_known:
                     attempt_table.mark_in_doubt(connection, name)
 

@@ -61,7 +61,8 @@ class DispatchRecord:
 
     row: the instruction as the sender had it. outcome, source: as in the table `delivery`. may_be_known: an
     earlier release may have sent it. is_in_transit: a report of its delivery will follow. parties: broker and
-    investor of a dismissed trade. paired_with: see `pairing`. cause: see `withdrawals`. The other fields
+    investor of a dismissed trade. paired_with: see `pairing`. cause: see `withdrawals`. withheld_since:
+    when it was decided, in microseconds, if it had to wait for an outdated node. The other fields
     describe a past message. sender: its provider, unless that wrote the record.
     upto: see `inherited_instructions`.
     """
@@ -78,6 +79,7 @@ class DispatchRecord:
     parties: tuple[str, ...] = ()
     paired_with: Addressee | None = None
     cause: str = ""
+    withheld_since: int = 0
     is_past: bool = False
     is_delivered: bool = False
     sender: str = ""

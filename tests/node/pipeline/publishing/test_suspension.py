@@ -16,6 +16,7 @@ from scenes.nodes.scene import PACE, Node, running, until
 from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, as_earlier_release
 from scenes.trading.contradicted_trades import SOUND, TwoProviders
 
+from adapters.clock import epoch_microseconds
 from node.consortium.network.act import InstalledContracts
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import CapabilitiesEntry
@@ -143,7 +144,31 @@ async def test_an_outdated_added_node_counts_too(firms: TwoProviders):
         assert "final: sp3-b." in check(firms.scene.sp1)["members"][1]
 
 
-async def test_no_record_that_an_outdated_member_may_skip_is_published(firms: TwoProviders):
+def pass_days(count: int) -> None:
+    asyncio.get_running_loop().virtual_time.begin_at(epoch_microseconds() + count * 86_400 * 10**6)
+
+
+async def read_titles(firms: TwoProviders, lei: str) -> str:
+    return " ".join(one["title"]["en"] for one in (await firms.call(lei, "get_queue"))["items"])
+
+
+@pytest.mark.parametrize("waiting", ["confirm", "affirm"])
+async def test_both_firms_are_asked_about_a_trade_whose_messages_have_waited_overnight(firms, waiting: str):
+    before, _, after = SOUND.partition(waiting)
+    await firms.play(1, before)
+    async with as_earlier_release(firms.scene, firms.scene.sp3, names=OF_0_9_0):
+        await firms.send(1, waiting)
+        await wait_a_while()
+        pass_days(1)
+    await firms.play(1, after)
+    await firms.play(2, SOUND)
+    await firms.expect({}, 2)
+    for lei in (BROKER, INVESTOR):
+        assert "only on a later day" in await read_titles(firms, lei)
+
+
+@pytest.mark.parametrize("days", [0, 14], ids=["in time", "past its settlement date"])
+async def test_no_record_that_an_outdated_member_may_skip_is_published(firms: TwoProviders, days: int):
     """The trade is agreed at a node that is not suspended, as one on an earlier release is not."""
     scene, broker = firms.scene, firms.nodes[BROKER]
     await firms.play(1, "allocate confirm")
@@ -157,7 +182,9 @@ async def test_no_record_that_an_outdated_member_may_skip_is_published(firms: Tw
         await wait_a_while()
         assert [one for one in broker.link.sent if one.client == "custodian"] == []
         assert list(broker.alarms()) == ["suspended/members"]
-    await firms.expect({}, 1)
+        pass_days(days)
+    await firms.expect({}, *([] if days else [1]), only=BROKER)
+    assert ("after the settlement date" in await read_titles(firms, BROKER)) is bool(days)
 
 
 async def test_on_an_old_matching_version_input_waits_for_the_vote(tmp_path: Path):
