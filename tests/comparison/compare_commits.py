@@ -6,7 +6,7 @@ product may be edited during a run, and a commit that was compared as working tr
     # a sample: about a processor minute for each tree
     scripts/compare HEAD --quick
     # all cases: about a processor hour
-    scripts/compare 0.7.0 --own-helpers --jobs 4
+    scripts/compare 0.10.0 --jobs 4
 
 The script plays the same conversations and simulations on that commit and on
 the working tree, with fixed keys and time. It compares ledger entries,
@@ -15,10 +15,9 @@ links or pages. It exits with 1 after a difference, and with 2 if a case could
 not be played.
 
 `--ignore REGEX` accepts intended differences, and `--own-helpers` gives the
-earlier commit its own test helpers. Releases up to 0.7.0 need it, because
-today's helpers use names that those lack. Reordered store transactions can
-shift block numbers and a simulation's faults. Against 0.5.0, nodes announce no
-capabilities, which would shift all ids.
+earlier commit its own test helpers, for when today's
+helpers use names that it lacks. Reordered store transactions can
+shift block numbers and a simulation's faults.
 """
 
 import argparse
@@ -44,7 +43,6 @@ TREES_KEPT = 12
 PRODUCT = ("adapters", "canonical", "conf", "mappings", "node")
 HELPERS = ("tests/scenes", "tests/simulation")
 ALIASES = "tests/aliases"
-ANNOUNCEMENTS = "node/pipeline/replica/announcements.py"
 VERSIONS = (9, 8)
 KINDS = {
     "shared": "shared conversations",
@@ -73,9 +71,6 @@ def main(arguments: list[str]) -> int:
     helpers = earlier if options.own_helpers else ROOT
     before = record(earlier, cases, options.jobs, helpers)
     suffix = ".again" * (earlier == working)
-    if (working / ANNOUNCEMENTS).exists() and not (earlier / ANNOUNCEMENTS).exists():
-        print("The earlier commit announces no capabilities, so neither tree does.")
-        suffix = ".unannounced"
     after = record(working, cases, options.jobs, suffix=suffix)
     return report(before, after, options.ignore, CACHE / "differences.txt")
 
@@ -84,7 +79,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         "scripts/compare", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("earlier", help="a release, such as 0.5.0, or a commit")
+    parser.add_argument("earlier", help="a release, such as 0.10.0, or a commit")
     parser.add_argument("--quick", action="store_true", help="a sample: about a minute for each tree")
     parser.add_argument("--only", default="", metavar="REGEX", help="only these cases, such as 'seed 9'")
     parser.add_argument("--ignore", metavar="REGEX", help="places that are meant to differ; they are counted")

@@ -194,10 +194,6 @@ def _read_monotonic(clock: VirtualTime) -> float:
     return clock._last_reading
 
 
-def _skip_announcement(handler, _connection) -> None:
-    handler.is_due = False
-
-
 def hash_files(paths: Iterable[Path]) -> dict[Path, str]:
     """Return the SHA-256 of each file."""
     return {one: hashlib.sha256(one.read_bytes()).hexdigest() for one in paths}
@@ -219,8 +215,6 @@ if __name__ == "__main__":
     assert Path(product.__file__).is_relative_to(Path.cwd()), f"another commit runs: {product.__file__}"
     folders = os.environ["PYTHONPATH"].split(os.pathsep)[1:]
     at_start = hash_files(one for folder in folders for one in Path(folder).rglob("*.py"))
-    if ".unannounced" in sys.argv:
-        patch("node.pipeline.replica.announcements.AnnouncementHandler.announce", _skip_announcement).start()
     gc.freeze()
     gc.set_threshold(20_000)
     for each, target in json.load(sys.stdin).items():

@@ -117,6 +117,12 @@ async def test_a_node_that_skips_a_final_release_is_final_at_once(
     assert (is_final(scene), read_pending(scene.sp1)) == (True, None)
 
 
+async def test_the_upgrade_ends_the_alarm_of_an_instruction_that_0_10_0_could_not_withdraw(scene: Scene):
+    scene.sp1.change("INSERT INTO alarm (key, raised, text) VALUES ('stays queued/custodian', 1, 'waits')")
+    await upgrade(scene, scene.sp1)
+    assert scene.sp1.alarms() == {}
+
+
 async def test_the_previous_release_finds_its_names_in_every_announcement(scene: Scene):
     await upgrade(scene, scene.sp1)
     with closing(scene.sp3.reading()) as connection:

@@ -300,7 +300,7 @@ CANCELLED = (*AGREED, cancel("B1"), cancel("M1"))
 @table(
     "history, reference, acts",
     {
-        "instructed": (AGREED, "B1", "withdraw"),
+        "queued for its link": (AGREED, "B1", "take_over withdraw"),
         "a possible duplicate": (
             (*AGREED, report(FUNDS, "B2", price="101"), affirm("B2")),
             "B2",
@@ -323,6 +323,7 @@ def test_the_decisions_about_instructions(desk, history, reference, acts):
 def test_both_firms_see_the_account_that_instructing_again_changes(desk):
     desk.instruct()
     desk.send(*AGREED)
+    desk.connection.execute("UPDATE delivery SET delivered = 1")
     desk.change_standing_data(INVESTOR, [build_ssi(account="F1", own=SettlementSide(agent="ELSEJPJT"))])
     for user, act in ((CLERK, "reinstruct"), (BROKERS_CLERK, "consent")):
         (offer, *_), state, *_ = desk.find_actions(user)
