@@ -111,7 +111,6 @@ class PeriodicTasks:
                 ("deadlines", self._remind),
                 ("custodians", self._follow_custodians),
                 ("due work", self._take_due_work),
-                ("suspension", self._report_suspension),
             ):
                 group.create_task(self._supervise(name, task), name=name)
 
@@ -178,12 +177,6 @@ class PeriodicTasks:
             self._queued.set()
             await asyncio.sleep(self._pace.announce)
 
-    async def _report_suspension(self) -> None:
-        update = partial(update_suspension_alarms, state=self._handlers.network_state, sp=self._sp)
-        while True:
-            await self._store.write(update)
-            await asyncio.sleep(self._pace.look)
-
     async def _destroy_days(self) -> None:
         clean = partial(self._cleanup.run, self._pace.look)
         async with asyncio.TaskGroup() as group:
@@ -247,6 +240,7 @@ class PeriodicTasks:
         self._handlers.instructing.retry_held(connection, self._sp, self._today())
         update_securities_alarm(connection, self._data_folder)
         raise_silence_alarms(connection, epoch_microseconds())
+        update_suspension_alarms(connection, self._handlers.network_state, self._sp)
 
     async def _write(self, job: Job[Result]) -> Result:
         """Run a store job, and wake the publisher and deliveries if it wrote anything."""
