@@ -301,7 +301,7 @@ def _check_releases(settings: NodeSettings, state: NetworkState) -> Iterator[Pre
             yield from (_error(name, text) for name, text in iter_causes(connection, state, settings.sp))
             if settings.sp in list_outdated_nodes(connection, state):
                 text = f"{settings.sp} has not made {PREVIOUS_RELEASE} final, so its upgrade is final at once"
-                yield _warning("upgrade", text)
+                yield _warning("upgrade", f"{text}, and it cannot go back to the release that it has now")
 
 
 def _check_custodians(settings: NodeSettings, state: NetworkState) -> list[str]:

@@ -67,7 +67,7 @@ def iter_causes(
     if others := [one for one in list_outdated_nodes(connection, state) if one != sp]:
         yield "members", CodedText("alarm_outdated_nodes", nodes=", ".join(others), release=PREVIOUS_RELEASE)
     if version := _find_outdated_matching(connection, state):
-        needed = {"oldest": OLDEST_FOR_NEW_MESSAGES, "newest": NEWEST}
+        needed = {"oldest": OLDEST_FOR_NEW_MESSAGES, "newest": NEWEST, "release": PREVIOUS_RELEASE}
         yield "matching", CodedText("alarm_outdated_matching", version=version, **needed)
 
 

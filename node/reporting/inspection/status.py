@@ -41,6 +41,7 @@ from node.pipeline.contracts.matching_status import (
 )
 from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.publishing.host_state import is_following
+from node.pipeline.publishing.suspension import is_suspended
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.audit.nightly import read_report
@@ -409,6 +410,7 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
     if (
         row[0] is not None
         and (waits := (now - from_microseconds(row[0])).total_seconds()) > UNREAD_SECONDS_MAX
+        and not is_suspended(connection, view.network_state)  # which has its own alarm
     ):
         yield CodedText("finding_unread", seconds=round(waits))
     if unwritten := _by(connection, "SELECT client, COUNT(*) FROM unwritten GROUP BY client"):

@@ -14,6 +14,7 @@ from scenes.nodes.added_nodes import add_node
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded
 from scenes.nodes.scene import PACE, Node, running, until
 from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, as_earlier_release
+from scenes.stores.store_reader import open_reader
 from scenes.trading.contradicted_trades import SOUND, TwoProviders
 
 from adapters.clock import epoch_microseconds
@@ -28,6 +29,7 @@ from node.pipeline.publishing.capabilities import list_upgraded_since
 from node.pipeline.publishing.suspension import is_suspended
 from node.pipeline.publishing.upgrade_state import record_announcement
 from node.pipeline.replica.announcements import AnnouncementHandler
+from node.reporting.inspection.status import read_node_status
 
 UNREAD = "SELECT client FROM raw WHERE state = 'stored'"
 PENDING_FROM_0_10_0 = ("pending-2026-11-27", "release-0-11-0")
@@ -160,6 +162,9 @@ async def test_both_firms_are_asked_about_a_trade_whose_messages_have_waited_ove
         await firms.send(1, waiting)
         await wait_a_while()
         pass_days(1)
+        with open_reader(firms.nodes[BROKER if waiting == "confirm" else INVESTOR]) as view:
+            codes = {one.code for one in read_node_status(view).coded_findings}
+        assert ("alarm_outdated_nodes" in codes, "finding_unread" in codes) == (True, False)
     await firms.play(1, after)
     await firms.play(2, SOUND)
     await firms.expect({}, 2)
