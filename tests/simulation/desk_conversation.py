@@ -95,14 +95,8 @@ class DeskConversation:
         is_reallocation: bool = False,
     ) -> Iterator[Step]:
         """Have both desks send what a new, corrected or busted block calls for."""
-        broker, manager = self.broker, self.manager
         is_manager_first = self.habits.first == "manager" or is_reallocation
-        # Once the manager has cancelled its allocation, the broker has no confirmation left to replace.
-        begins_anew = bool(old and new) and is_manager_first and manager.habit == "cancel-first"
-        begins_anew = begins_anew and manager.would_differ(old, new)
-        habit = "cancel-first" if begins_anew and broker.habit == "replace" else ""
-        turns = [manager.restate(booking, new), broker.restate(booking, new, habit, is_whole=begins_anew)]
-        for messages in (broker.notify(booking, old, new), *(turns if is_manager_first else turns[::-1])):
+        for messages in list_turns(self.broker, booking, old, new, is_manager_first=is_manager_first):
             yield from self._take_turn(messages, answers)
 
     def _take_turn(self, messages: Iterable[Outgoing], answers: str) -> Iterator[Step]:
@@ -138,3 +132,16 @@ class DeskConversation:
             return []
         due, self.unanswered = self.unanswered, []
         return [CustodianAnswer(one, "DEND" if self.habits.custodian == "denies" else "CAND") for one in due]
+
+
+def list_turns(
+    broker: Desk, booking: int, old: Block | None, new: Block | None, *, is_manager_first: bool
+) -> list[Iterator[Outgoing]]:
+    """List the desks' turns for a new, corrected or busted block: the broker's notice, and then the funds."""
+    manager = broker.other
+    # Once the manager has cancelled its allocation, the broker has no confirmation left to replace.
+    begins_anew = bool(old and new) and is_manager_first and manager.habit == "cancel-first"
+    begins_anew = begins_anew and manager.would_differ(old, new)
+    habit = "cancel-first" if begins_anew and broker.habit == "replace" else ""
+    turns = [manager.restate(booking, new), broker.restate(booking, new, habit, is_whole=begins_anew)]
+    return [broker.notify(booking, old, new), *(turns if is_manager_first else turns[::-1])]

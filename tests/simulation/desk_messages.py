@@ -1,8 +1,8 @@
-"""The desks' messages in FIX 4.4, SWIFT MT, ISO 20022 and CSV, written and read without the product."""
+"""The desks' messages in FIX, SWIFT MT, ISO 20022 and CSV, written and read without the product."""
 
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from desk_truth import TAG, Block
@@ -22,6 +22,7 @@ class Draft:
 
     order, allocation: the references that it cites, if any. group: shared by a block's MT messages.
     names_custodians: the broker states the manager's details, since the manager only affirms.
+    rows: the reference of each fund's row, if any. block_id: of a setr.027, if not its own reference.
     """
 
     firm: str
@@ -34,6 +35,8 @@ class Draft:
     allocation: str
     group: str
     names_custodians: bool
+    rows: Mapping[str, str] = field(default_factory=dict)
+    block_id: str = ""
 
     @property
     def quantity(self) -> int:
@@ -61,6 +64,18 @@ def _write_allocation(draft: Draft, *, has_amounts: bool = True) -> bytes:
     return _frame_fix("J", head, f"626={1 if has_amounts else 2}", _fix_block(draft), funds)
 
 
+def _write_allocation_42(draft: Draft) -> bytes:
+    """Write either firm's Allocation in FIX 4.2. The broker's new one may cite the manager's."""
+    action, cited = draft.action, draft.earlier
+    if draft.firm == BROKER and action == NEW:
+        action, cited = 4 if draft.allocation else 5, draft.allocation
+    head = f"70={draft.reference}|71={action}|72={cited}|73=1|11={draft.order or 'MANUAL'}"
+    figures = f"53={draft.block.quantity}|6={draft.block.price}"
+    party = f"109={BICS[INVESTOR]}" if draft.firm == BROKER else f"76={BICS[BROKER]}"
+    funds = _fix_funds(draft).replace("661=99", party)
+    return _frame_fix("J", head, _fix_terms(draft, has_parties=False), figures, funds, version="4.2")
+
+
 def _write_confirmation(draft: Draft) -> bytes:
     amounts = draft.block.calculate(draft.fund)
     return _frame_fix(
@@ -78,12 +93,13 @@ def _fix_order(draft: Draft) -> str:
     return f"73=1|11={draft.order}" if draft.order else ""
 
 
-def _fix_terms(draft: Draft) -> str:
+def _fix_terms(draft: Draft, *, has_parties: bool = True) -> str:
     block, day = draft.block, f"{draft.block.trade_date:%Y%m%d}"
     other, role = (INVESTOR, 9) if draft.firm == BROKER else (BROKER, 1)
+    parties = f"453=1|448={BICS[other]}|447=B|452={role}" * has_parties
     return (
-        f"54={1 if block.buys else 2}|55=[N/A]|48={block.isin}|22=4|15=JPY|453=1|448={BICS[other]}|447=B|"
-        f"452={role}|75={day}|60={day}-00:00:00|64={block.settlement_date:%Y%m%d}"
+        f"54={1 if block.buys else 2}|55=[N/A]|48={block.isin}|22=4|15=JPY|{parties}|"
+        f"75={day}|60={day}-00:00:00|64={block.settlement_date:%Y%m%d}"
     )
 
 
@@ -95,7 +111,7 @@ def _fix_block(draft: Draft) -> str:
 def _fix_funds(draft: Draft, *, has_amounts: bool = True) -> str:
     parts = [f"78={len(draft.block.funds)}"]
     for fund, quantity in draft.block.funds.items():
-        parts.append(f"79={fund}|661=99|80={quantity}")
+        parts.append(f"79={fund}|661=99|80={quantity}|467={draft.rows.get(fund, '')}")
         if has_amounts:
             parts += [f"154={draft.block.calculate(fund).net}", _fix_charges(draft, fund)]
     return "|".join(parts)
@@ -108,11 +124,28 @@ def _fix_charges(draft: Draft, fund: str) -> str:
     return f"12={amounts.commission}|13=3|136=1|137={amounts.tax}|139=9|{details}"
 
 
-def _frame_fix(kind: str, *parts: str) -> bytes:
+def write_fix_execution(version: str, fields: str) -> bytes:
+    """Write an ExecutionReport to the manager. fields: all others, separated by bars."""
+    party = f"109={BICS[INVESTOR]}" if version == "4.2" else f"453=1|448={BICS[INVESTOR]}|447=B|452=9"
+    return _frame_fix("8", fields, party, version=version)
+
+
+def restamp_fix(raw: bytes, time: str, *, is_resend: bool = False) -> bytes:
+    """Give a FIX message its time of sending. A resend keeps its TransactTime. Other formats have no time."""
+    if not raw.startswith(b"8=FIX"):
+        return raw
+    version, kind, rest = re.fullmatch(
+        r"8=FIX\.(.*?)\|9=\d+\|35=(\w+)\|.*?\|52=.*?\|(.*)\|10=\d+\|", raw.decode().replace("\x01", "|")
+    ).groups()
+    rest = f"97=Y|{rest}" if is_resend else re.sub(r"\|60=[^|]+", f"|60={time}", rest)
+    return _frame_fix(kind, rest, version=version, time=time)
+
+
+def _frame_fix(kind: str, *parts: str, version: str = "4.4", time: str = "20261120-00:00:00") -> bytes:
     """Frame fields that are separated by bars. Those without a value are left out."""
-    fields = "|".join((f"35={kind}|49=FIRM|56=YAKUJO|34=1|52=20261120-00:00:00", *parts)).split("|")
+    fields = "|".join((f"35={kind}|49=FIRM|56=YAKUJO|34=1|52={time}", *parts)).split("|")
     body = "".join(f"{one}\x01" for one in fields if one.partition("=")[2])
-    raw = f"8=FIX.4.4\x019={len(body)}\x01{body}".encode()
+    raw = f"8=FIX.{version}\x019={len(body)}\x01{body}".encode()
     return raw + f"10={sum(raw) % 256:03}\x01".encode()
 
 
@@ -128,7 +161,7 @@ def _write_mt(kind: int, draft: Draft) -> bytes:
     details = [
         f"98A::TRAD//{block.trade_date:%Y%m%d}",
         f"98A::SETT//{block.settlement_date:%Y%m%d}",
-        f"90B::DEAL//ACTU/JPY{block.price},",
+        "90B::DEAL//ACTU/JPY{},{}".format(*str(block.price).partition(".")[::2]),
         f"22H::BUSE//{'BUYI' if block.buys else 'SELL'}",
         "22H::PAYM//APMT",
         *_mt_sequence("CONFPRTY", f"95P::BUYR//{BICS[buyer]}"),
@@ -177,7 +210,12 @@ def _setr_confirmation(draft: Draft, number: int, fund: str | None) -> str:
     )
     buyer, seller = (INVESTOR, BROKER) if block.buys else (BROKER, INVESTOR)
     counts = _xml("CurInstrNb", f"{number:03}"), _xml("TtlOfLkdInstrs", f"{len(block.funds):03}")
-    cited = {"BlckId": draft.reference, "ClntOrdrLkId": draft.order, "InstgPtyTxId": draft.allocation}
+    cited = {
+        "BlckId": draft.block_id or draft.reference,
+        "ClntOrdrLkId": draft.order,
+        "InstgPtyTxId": draft.allocation,
+        "IndvAllcnId": draft.rows.get(fund),
+    }
     parts = [
         _xml("NbCnt/TtlNb", *counts),
         *(_xml(f"Refs/Ref/{name}", value) for name, value in cited.items() if value),
@@ -217,11 +255,15 @@ def _write_csv(draft: Draft) -> bytes:
     head = draft.reference, ("新規", "訂正", "取消")[draft.action], draft.earlier, BICS[BROKER], draft.order
     days = f"{block.trade_date:%Y/%m/%d}", f"{block.settlement_date:%Y/%m/%d}"
     terms = *head, block.isin, "買" if block.buys else "売", *days, block.quantity, block.price
-    return _frame_csv(*((*terms, *one, *block.calculate(one[0])[1:]) for one in block.funds.items()))
+    rows = [(*terms, *one, *block.calculate(one[0])[1:]) for one in block.funds.items()]
+    if not draft.rows:
+        return _frame_csv(*rows)
+    numbered = ((*row, draft.rows[fund]) for row, fund in zip(rows, block.funds, strict=True))
+    return _frame_csv(*numbered, head=f"{_CSV_HEAD},明細番号")
 
 
-def _frame_csv(*rows: tuple) -> bytes:
-    lines = (_CSV_HEAD, *(",".join(map(str, row)) for row in rows))
+def _frame_csv(*rows: tuple, head: str = _CSV_HEAD) -> bytes:
+    lines = (head, *(",".join(map(str, row)) for row in rows))
     return "".join(f"{line}\r\n" for line in lines).encode("cp932")
 
 
@@ -231,6 +273,7 @@ WRITERS = {
     "AS": _write_report,
     "AK": _write_confirmation,
     "J": _write_allocation,
+    "J42": _write_allocation_42,
     "J-split": lambda draft: _write_allocation(draft, has_amounts=False),
     "MT513": lambda draft: _write_mt(513, draft),
     "MT514": lambda draft: _write_mt(514, draft),

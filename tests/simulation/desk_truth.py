@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, fields, replace
 from datetime import date, timedelta
+from decimal import Decimal
 from random import Random
 from typing import NamedTuple
 
@@ -38,7 +39,7 @@ class Block:
     trade_date: date
     settlement_date: date
     funds: dict[str, int]
-    price: int = 1500
+    price: int | Decimal = 1500
     rate: int = 10
 
     @property
@@ -48,7 +49,7 @@ class Block:
 
     def calculate(self, fund: str | None) -> Amounts:
         """Calculate the amounts of a fund, or of the whole block."""
-        gross = self.funds.get(fund, self.quantity) * self.price
+        gross = int(self.funds.get(fund, self.quantity) * self.price)
         commission = gross * self.rate // 10_000
         tax = commission // 10
         return Amounts(gross, commission, tax, gross + (commission + tax) * (1 if self.buys else -1))

@@ -32,10 +32,12 @@ from dataclasses import replace
 from itertools import groupby
 
 import structlog
+from day_habits import HABITS
 from desk_books import BookOutcome
 from desk_traffic import Verdict
 from desk_truth import draw_habits
 from position_checker import Outcome
+from search_days import DAYS_HELP, search_days
 from simulation import simulate
 from simulation_plan import draw_desk_plan
 
@@ -54,8 +56,11 @@ _OF_MISSING = (Outcome.WAITS, Outcome.HELD, Outcome.STOPPED)
 def search(arguments: Sequence[str]) -> int:
     """Run the command. Return 1 after a finding, or if a conversation is a failure."""
     options = _parse(arguments)
-    verdicts, faults, has_failed, began = list[Verdict](), Counter[str](), False, time.process_time()
     numbers = range(options.first, options.first + options.count)
+    if options.days:
+        only = None if options.habits is None else dict(options.habits)
+        return search_days(numbers, only, options.show, providers=options.providers)
+    verdicts, faults, has_failed, began = list[Verdict](), Counter[str](), False, time.process_time()
     for seed, group in groupby(numbers, lambda number: number // PER_NETWORK):
         plan = replace(draw_desk_plan(seed, [draw_habits(number) for number in group]), has_blotters=True)
         story = simulate(replace(plan, rounds=(), standby=None) if options.no_faults else plan)
@@ -121,18 +126,30 @@ def format_report(verdicts: Sequence[Verdict]) -> str:
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="scripts/simulate_desks",
-        description=__doc__,
+        description=f"{__doc__}\n{DAYS_HELP}",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
     add("first", type=int, help="the number of the first conversation, below 1000000")
     add("count", type=int, nargs="?", default=1, help="by default one, whose messages are printed")
-    add("--show", metavar="WORDS", help="print each conversation whose outcome has these words")
+    add("--show", metavar="WORDS", help="print each conversation or story whose outcome has these words")
     add("--no-faults", action="store_true", help="play without restores and takeovers")
+    add("--days", action="store_true", help="play stories of three days")
+    add("--habits", nargs="*", type=_parse_habit, metavar="NAME[=VALUE]", help="keep all other habits plain")
+    add("--providers", type=int, choices=(1, 2), default=1, help="2 gives each firm a node of its own")
     options = parser.parse_args(arguments)
+    if not options.days and (options.habits is not None or options.providers != 1):
+        parser.error("--habits and --providers need --days")
     if not 0 <= options.first < options.first + options.count <= 1_000_000:
         parser.error("conversations have the numbers 0 to 999999")
     return options
+
+
+def _parse_habit(text: str) -> tuple[str, str]:
+    name, _, value = text.partition("=")
+    if name not in HABITS or value not in ("", *HABITS[name].values):
+        raise argparse.ArgumentTypeError(f"{text} is no habit; --help lists them")
+    return name, value
 
 
 if __name__ == "__main__":

@@ -25,8 +25,9 @@ from node.consortium.setup.settings import ClientSettings
 ROLES = {BROKER: "broker", INVESTOR: "manager"}
 _BY_FUND = ("AK", "MT514", "MT515")
 _WITHOUT_AMOUNTS = ("J-split", "MT514")
-_FORMATS = {"MT514": "mt", "MT515": "mt", "setr": "iso", "CSV": "csv"}
+_FORMATS = {"MT514": "mt", "MT515": "mt", "setr": "iso", "CSV": "csv", "J42": "fix42"}
 _SETR = ("setr.027.001.05", "setr.029.001.02", "setr.030.001.03")
+_FIX_42 = {"format": {"kind": "fix", "begin_string": "FIX.4.2"}, "mappings": "fix42"}
 DESK_CLIENTS: Mapping[str, ClientSettings] = {
     name: client(like, **changes).model_copy(update={"name": name})
     for name, like, changes in (
@@ -39,6 +40,13 @@ DESK_CLIENTS: Mapping[str, ClientSettings] = {
         ("manager-desk-csv", "investor", {"copies": {}}),
     )
 }
+FIX_42_CLIENTS = tuple(
+    client(like, **_FIX_42, reads=reads, copies={}).model_copy(update={"name": name})
+    for name, like, reads in (
+        ("broker-desk-fix42", "broker", {"8": "8", "J": "J.calculated"}),
+        ("manager-desk-fix42", "fix", {"J": "J"}),
+    )
+)
 
 
 class Outgoing(NamedTuple):
@@ -185,8 +193,12 @@ class Desk:
         )
         self._changes += [reference] * bool(earlier)
         self.stated |= {reference} if action != CANCEL else set()
+        return self._record_draft(kind, draft)
+
+    def _record_draft(self, kind: str, draft: Draft) -> Outgoing:
+        block, fund = draft.block, draft.fund
         funds = " ".join(f"{name}={size}" for name, size in block.funds.items() if fund in (None, name))
-        what = f"{kind} {('new', 'replaces', 'cancels')[action]} {earlier}".strip()
+        what = f"{kind} {('new', 'replaces', 'cancels')[draft.action]} {draft.earlier}".strip()
         return self._record(
             WRITERS[kind](draft), f"{what}: {_describe_block(block)}, {funds}, {block.rate} bp"
         )

@@ -18,7 +18,7 @@ from scenes.settlement.custodians import custodian_settings
 from scenes.trading.random_conversations import TARIFF
 from scenes.trading.trades import TOKYO
 from simulated_custodians import CUSTODIANS, Instruction, SimulatedCustodians
-from simulated_desks import DESK_CLIENTS
+from simulated_desks import DESK_CLIENTS, FIX_42_CLIENTS
 from simulated_host import CheckedConnection, SimulatedHost, SimulatedLink
 from simulation_plan import LONE, TOPOLOGIES, SimulationPlan
 from simulation_story import Story
@@ -148,8 +148,9 @@ class SimulatedNetwork:
             own["unknown_code_wait_seconds"] = WAIT_SECONDS
             clients.append(ClientSettings.model_validate({"format": "canonical", **own}))
         clients += self.guest_clients if BROKER in firms else []
-        if self.plan.desks:
-            clients += [one for one in DESK_CLIENTS.values() if one.institution in firms]
+        if self.plan.desks or self.plan.days:
+            desks = *DESK_CLIENTS.values(), *FIX_42_CLIENTS * bool(self.plan.days)
+            clients += [one for one in desks if one.institution in firms]
         custody = self.custody | FIXED_CUSTODY
         self._all_custody.update(custody.items())
         for name, firm in CUSTODIANS.items():

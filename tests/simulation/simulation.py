@@ -10,6 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
+from day_traffic import DayTraffic
 from desk_traffic import DeskTraffic
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.nodes.scene import DAY
@@ -95,7 +96,7 @@ async def _run(plan: SimulationPlan, folder: Path, story: Story) -> None:
             for host in network.hosts:
                 tasks.create_task(host.supervise())
             tasks.create_task(resolve_doubts(network))
-            play = _play_desks if plan.has_only_desks else _play
+            play = _play_days if plan.days else _play_desks if plan.has_only_desks else _play
             ends = [tasks.create_task(play(network)), tasks.create_task(story.has_failed.wait())]
             await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
             raise _RunEndedError  # noqa: TRY301 - the way to end a task group
@@ -184,13 +185,18 @@ async def _play_desks(network: SimulatedNetwork) -> None:
     await check_stores(network)
 
 
+async def _play_days(network: SimulatedNetwork) -> None:
+    await _set_up(network)
+    network.story.verdicts = await DayTraffic(network).play()
+
+
 async def _set_up(network: SimulatedNetwork) -> list[SimulatedTrade]:
     """Approve SSIs, enable takeover, and take the first backups. Return the trades with guests."""
     network.custodians.on_cancellation = partial(check_outcomes, network)
     assert await network.come_to_rest()
     for firm in (BROKER, INVESTOR, RIVAL):
         queue_ssis(network.scene.nodes[network.list_providers(firm)[0]], [firm])
-    if network.plan.desks:
+    if network.plan.desks or network.plan.days:
         queue_fund_ssis(network)
     if network.plan.standby is not None:
         for host in network.hosts[:2]:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from random import Random
 
+from day_habits import DayHabits
 from desk_truth import Habits, draw_habits
 from scenes.nodes.memory_ledger import Faults
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
@@ -49,6 +50,7 @@ class SimulationPlan:
     has_link_records: all members replicate their links' state, as with a mirror or three replicas.
     has_move: in the end, a firm moves to an added node and back. No seed draws it.
     has_outages: in each round, custodians' links go down and return while agreed trades are disputed.
+    days: stories of three days, which are the only traffic. has_bursts: their messages are sent in bursts.
     """
 
     seed: int
@@ -71,6 +73,8 @@ class SimulationPlan:
     has_link_records: bool = False
     has_move: bool = False
     has_outages: bool = False
+    days: tuple[DayHabits, ...] = ()
+    has_bursts: bool = False
 
     @property
     def served(self) -> Mapping[str, tuple[str, ...]]:

@@ -31,10 +31,11 @@ class MemoryLedger:
     """One sequence of blocks; give the same object to every node. See Ledger for its methods.
 
     faults: what goes wrong, at chances drawn from `chance`, whose seed makes a run repeatable.
+    ordering: whoever holds this lock keeps new blocks waiting.
     """
 
     def __init__(self, faults: Faults | None = None, chance: Random | None = None) -> None:
-        self.available = True
+        self.available, self.ordering = True, asyncio.Lock()
         self._faults = faults or Faults()
         self._chance = chance or Random(0)
         self._blocks: list[bytes | None] = []
@@ -123,7 +124,7 @@ class MemoryLedger:
         return len(lost)
 
     async def _ordered(self, block: bytes, message_id: str) -> int:
-        async with self._changed:
+        async with self.ordering, self._changed:
             self._blocks.append(block)
             self._changed.notify_all()
         self._sequences.setdefault(message_id, len(self._blocks))

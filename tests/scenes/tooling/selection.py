@@ -37,6 +37,7 @@ CORE_FILES = (
     "tests/node/core/store/test_released_conflicts.py",
     "tests/node/core/store/test_released_objections.py",  # the newest release's state
     "tests/week/test_week.py",
+    "tests/whole/test_desk_days.py",
     "tests/whole/test_desk_truth.py",
     "tests/whole/test_docs.py",
     "tests/whole/test_drill_custodians.py",
