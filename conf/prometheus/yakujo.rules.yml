@@ -101,7 +101,7 @@ groups:
           description: "{{ $value }} entries wait, and their number does not fall. `yakujo status` says why."
 
       - alert: YakujoUrgentAlarm
-        expr: yakujo_alarms{kind=~"internal error|contract|watchdog|own blocks|rules|isolated|publishing|mirror|quarantine|replayed|mandate"} > 0
+        expr: yakujo_alarms{kind=~"internal error|contract|watchdog|own blocks|rules|isolated|publishing|mirror|quarantine|replayed|mandate|suspended"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has an alarm: {{ $labels.kind }}"
@@ -118,7 +118,7 @@ groups:
       - alert: YakujoOtherAlarm
         expr: >-
           yakujo_alarms{kind!~"unmatched|client silent|member silent|diverged|disk|expiring|certificate|calendar|undelivered",
-          kind!~"internal error|contract|watchdog|own blocks|rules|isolated|publishing|mirror|quarantine|replayed|mandate",
+          kind!~"internal error|contract|watchdog|own blocks|rules|isolated|publishing|mirror|quarantine|replayed|mandate|suspended",
           kind!~"routes|port|guest mail|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
         labels: {severity: warning}
         annotations:

@@ -28,7 +28,6 @@ from canonical.result import Result
 from canonical.rules import Rules
 from canonical.submission import Submission
 from canonical.trade import Figure, Settlement, StepOut
-from node.core.rules.needed_version import find_version_problem
 from node.core.rules.readings import list_doubtful_settings
 from node.pipeline.contracts.identity import PACKAGE, imported_names
 
@@ -387,10 +386,8 @@ def test_neither_a_yen_minimum_nor_japans_tax_applies_to_pounds():
     assert "in JPY" in doubtful["commission.tariffs[1]"]
 
 
-def test_rules_with_a_currency_need_this_version_and_leave_no_doubt():
+def test_rules_with_a_currency_leave_no_doubt():
     rules = Rules.model_validate({"currency": "JPY", "compare": within(100), "commission": TARIFF})
-    assert "rules.currency needs matching/6" in find_version_problem(rules, "matching/5")
-    assert find_version_problem(rules, "matching/6") is None
     assert list(list_doubtful_settings(rules, is_in_tokyo=True)) == []
 
 

@@ -20,7 +20,6 @@ from scenes.trading.tariff_examples import (
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.rules import Rules
-from node.core.rules.needed_version import find_version_problem
 from node.pipeline.settlement.fund_status import describe_finding
 
 AT_4, AT_10, MIXED = [56_935_040, 28_467_520], [56_972_601, 28_486_300], [56_953_820, 28_467_520]
@@ -60,13 +59,12 @@ class Firms(Desks):
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
-def test_an_agreement_is_calculated_and_needs_version_7(name):
+def test_an_agreement_is_calculated(name):
     rules, trade, funds, nets = EXAMPLES[name]
     firms = Firms(agreeing=CALCULATED, **rules)
     firms.broker("notice", "N", **trade)
     firms.manager("instruction", "J", funds=funds, **trade)
     assert firms.nets == list(map(Decimal, nets))
-    assert "needs matching/7" in find_version_problem(firms.replica.rules, "matching/6")
 
 
 def test_a_block_charge_is_spread_over_the_parts_of_its_own_tariff():

@@ -291,7 +291,10 @@ SETTINGS: Final = {
     "capabilities/": Setting("pipeline.publishing.capabilities"),
     "upgrade/": Setting("pipeline.publishing.upgrade_state"),
     "upgrade awaits": _unsalvaged("reporting.inspection.upgrade_status", "the hosts are asked again"),
-    "kept unread": Setting("pipeline.publishing.suspension", is_local=True),
+    "kept unread": Setting("pipeline.publishing.suspended_backlog", is_local=True),
+    "suspended backlog": _unsalvaged(
+        "pipeline.publishing.suspended_backlog", "intake sets it while it applies"
+    ),
     "skipped later": Setting("pipeline.publishing.later_entries"),
     "salt/": Setting("pipeline.history.generations"),
     "under way/": Setting("pipeline.replica.invalid_blocks"),

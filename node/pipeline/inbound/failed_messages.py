@@ -37,7 +37,7 @@ from node.pipeline.history.message_state import is_processed
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_replies import reject_part
-from node.pipeline.publishing.suspension import find_last_kept_unread
+from node.pipeline.publishing.suspended_backlog import find_last_kept_unread
 from node.pipeline.tables.answered_file import read_answers
 
 INTERNAL_ERROR: Final = Problem(

@@ -29,7 +29,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import list_queued_sizes
-from node.pipeline.publishing.suspension import note_kept_unread
+from node.pipeline.publishing.suspended_backlog import note_kept_unread, review_backlog
 
 PORTION_MAX: Final = 16  # arrivals of a firm's systems or staff
 PORTION_BYTES_MAX: Final = 24_000
@@ -101,6 +101,7 @@ class IntakeTurns:
         else:
             own = (one for one in lanes if one.kind != "third parties")
             held = {one for one in own if self._awaits_grant(connection, one.firm)}
+            review_backlog(connection, [name for lane in lanes.keys() - held for name in lanes[lane]])
         self.on_hold = frozenset(name for lane in held for name in lanes[lane])
         ready = [lane for lane in lanes if lane not in held and self._has_room(connection, lane, scale)]
         self.is_waiting = len(ready) < len(lanes)

@@ -9,6 +9,7 @@ publisher            publishes blocks until the ledger has them
 capabilities         what each member's release supports
 upgrade_state        which release a member runs, and whether its upgrade is final
 suspension           whether an outdated member or matching version keeps the clients' input unread
+suspended_backlog    the input that it has kept unread, which no attestation passes
 later_entries        whether this host has skipped entries of a later release
 origins              records in each block, for this node only, which clients sent its messages
 replication          on the active host: copies arrivals, deliveries' state and files to the ledger

@@ -17,6 +17,7 @@ from node.core.ledger.entry import EntryKind
 from node.core.store import outbox_table
 from node.core.store.outbox_table import OutboxRow
 from node.pipeline.publishing import workload
+from node.pipeline.publishing.suspended_backlog import has_backlog
 
 FULL_SHARES_MAX: Final = 4  # if more firms are sending, each gets less
 _RECORD_DISTANCE_MAX: Final = 80  # rows; more than one batch of single messages leaves
@@ -28,7 +29,8 @@ _CITED: Final = re.compile(rb'"(?:cancels|replaces)":("(?:[^"\\]|\\.)*")')
 class BlockShares:
     """The rows that one block may take. in_flight: those of the unconfirmed block, which count as taken.
 
-    attestations: the first ones, as many as release a bounded amount of work.
+    attestations: the first ones, as many as release a bounded amount of work; none ahead of a suspension's
+    backlog.
     """
 
     def __init__(self, connection: sqlite3.Connection, in_flight: Collection[int], entries_max: int) -> None:
@@ -41,7 +43,7 @@ class BlockShares:
         self._last_change = Counter[str]()  # the last row that changes one of their trades
         self._full = set[str]()  # senders with rows that wait
         self._next_attestation = math.inf  # the first row of those that wait
-        self.attestations = self._select_attestations(entries_max)
+        self.attestations = [] if has_backlog(connection) else self._select_attestations(entries_max)
         firms = len({sender for sender, kind in self._queues if sender and kind != "dispatch"})
         share = workload.FIRM_WORK_MAX * workload.read_portion_scale(connection)
         self._rows_max = max(1, entries_max // max(1, firms))

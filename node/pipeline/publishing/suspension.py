@@ -1,14 +1,13 @@
 """Decide whether this node is suspended, because its network is older than this release supports.
 
 A suspended node starts, replicates, matches, announces and votes. It stores its clients' input, and reads it
-once the cause has ended. No instruction passes a firm's unread messages. There are two causes:
+once the cause has ended. There are two causes:
 
 - A node runs an outdated release, and would skip ledger records in silence. So the firms' entries also stay
   in the outbox, and with them every new message to a custodian.
 - The matching version is too old for the messages that this release reads.
 
-Firms may instruct by hand during a long suspension. So a message that has waited overnight counts as delayed,
-and an instruction that has waited past its settlement date as overdue. Both raise the late-release question.
+`suspended_backlog` guards the trades that the unread messages may concern.
 """
 
 import sqlite3
@@ -21,28 +20,14 @@ from node.consortium.network_state.state import NetworkState
 from node.core.base.version import PREVIOUS_RELEASE
 from node.core.store.alarms import sync_alarms
 from node.core.store.archive_table import count_entries
-from node.core.store.raw_table import last_raw
-from node.core.store.store import read_setting, save_setting
 from node.pipeline.publishing.upgrade_state import runs_supported_release
 
 SUSPENDED: Final = "suspended/"  # the prefix of the alarms' keys
-_KEPT_UNREAD: Final = "kept unread"  # a setting: the number of the last arrival that has waited
 
 
 def is_suspended(connection: sqlite3.Connection, state: NetworkState) -> bool:
     """Return whether the clients' input must stay unread."""
     return bool(list_outdated_nodes(connection, state) or _find_outdated_matching(connection, state))
-
-
-def note_kept_unread(connection: sqlite3.Connection) -> None:
-    """Record that all arrivals so far which are unread wait for the suspension to end."""
-    if (last := last_raw(connection)) != find_last_kept_unread(connection):
-        save_setting(connection, _KEPT_UNREAD, str(last))
-
-
-def find_last_kept_unread(connection: sqlite3.Connection) -> int:
-    """Return the number of the last arrival that a suspension has kept unread; 0 if there is none."""
-    return int(read_setting(connection, _KEPT_UNREAD) or 0)
 
 
 def list_outdated_nodes(connection: sqlite3.Connection, state: NetworkState) -> list[str]:

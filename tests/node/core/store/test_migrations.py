@@ -54,13 +54,15 @@ def test_a_check_before_the_first_start_says_that_the_store_will_be_changed(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ):
     """An operator runs the check between the installation and the start."""
-    folder = unpacked(sorted(RELEASED.glob("*/node.tar.xz"))[-1], tmp_path) / "node"
+    folder = unpacked(RELEASED / "f0d5e5f/node.tar.xz", tmp_path) / "node"
     with_free_ports([folder])
     next_release(monkeypatch, ADDED)
     found = {check["subject"]: check for check in as_data("check", folder) if check["verdict"] != "ok"}
     found.pop("python", None)  # the one that the tests run on may be a slow one
     [asked] = (name for name in found if name.startswith("client manager"))
     assert 'Set affirmations = "automatic"' in found.pop(asked)["text"]
+    assert "cannot go back" in found.pop("upgrade")["text"]
+    assert found.pop("matching")["verdict"] == "error"
     assert [check["verdict"] for check in found.values()] == ["warning"]
     assert "start the node with `yakujo run`" in found["data"]["text"]
 

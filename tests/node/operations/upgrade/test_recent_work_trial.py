@@ -84,8 +84,9 @@ def test_ordinary_work_of_any_release_gets_no_warning_and_stays_unchanged(tmp_pa
         return {one: one.read_bytes() for one in files if not one.name.endswith("-shm")}
 
     before = read_files()
-    [(is_warning, text)] = try_node(folder)
-    assert not is_warning, text
+    # The rows of a table of 0.6.0 gain a key, so the trial cannot find what was stored for them, and says so.
+    untried = ["client unnumbered: no recent message"] * (name == "99d0822/provider")
+    assert [text.partition(",")[0] for is_warning, text in try_node(folder) if is_warning] == untried
     assert read_files() == before
 
 

@@ -1,6 +1,7 @@
 """Beside an outdated member or matching version, a node keeps its clients' input unread, and loses none."""
 
 import asyncio
+import json
 from collections.abc import AsyncIterator
 from contextlib import closing
 from datetime import date
@@ -15,7 +16,7 @@ from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded
 from scenes.nodes.scene import PACE, Node, running, until
 from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, as_earlier_release
 from scenes.stores.store_reader import open_reader
-from scenes.trading.contradicted_trades import SOUND, TwoProviders
+from scenes.trading.contradicted_trades import SOUND, TwoProviders, list_quantities, read_instructed
 
 from adapters.clock import epoch_microseconds
 from node.consortium.network.act import InstalledContracts
@@ -190,6 +191,31 @@ async def test_no_record_that_an_outdated_member_may_skip_is_published(firms: Tw
         pass_days(days)
     await firms.expect({}, *([] if days else [1]), only=BROKER)
     assert ("after the settlement date" in await read_titles(firms, BROKER)) is bool(days)
+
+
+@pytest.mark.parametrize("sender", ["desk", "a removed client"])
+async def test_the_counterparty_instructs_nothing_that_an_unread_message_cancels(firms: TwoProviders, sender):
+    """Only the broker's node is suspended, as beside a counterparty on an earlier release."""
+    broker, suspended = firms.nodes[BROKER], [True]
+    parties = {"broker": {"lei": BROKER}, "investor": {"lei": INVESTOR}}
+    bust = {"kind": "cancellation", "reference": "BUST-1", "cancels": "CONFIRM-1", **parties}
+    await firms.play(1, "allocate confirm")
+    await firms.play(2, "allocate confirm", trade_date="2026-11-19")
+    await broker.stop()
+    with patch("node.daemon.compose.is_suspended", lambda *_, **__: bool(suspended)):
+        await broker.start()
+    await broker.arrives("desk", json.dumps({"messages": [bust]}).encode())
+    await wait_a_while()
+    for number in (1, 2):
+        await firms.send(number, "affirm")
+    await wait_a_while()
+    assert [one for one in firms.nodes[INVESTOR].link.sent if one.client == "custodian"] == []
+
+    broker.change("UPDATE raw SET client = ? WHERE state = 'stored'", sender)
+    suspended.clear()
+    await wait_a_while()
+    sent = [one.raw.decode() for one in firms.nodes[INVESTOR].link.sent if one.client == "custodian"]
+    assert read_instructed(sent) == (list_quantities(2) if sender == "desk" else list_quantities(1, 2))
 
 
 async def test_on_an_old_matching_version_input_waits_for_the_vote(tmp_path: Path):
