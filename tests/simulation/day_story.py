@@ -34,7 +34,7 @@ class Sent(NamedTuple):
 
 
 Steps = Iterator[Sent | None]
-"""None is a pause: even a burst ends there, because the manager waits for the copies that it affirms."""
+"""None is a pause: even a burst ends there, because a desk waits for the copies that it responds to."""
 
 
 @dataclass
@@ -219,8 +219,12 @@ class DayStory:
         desks, trade, old = self.habits.desks, booking.trade, booking.booked
         booking.booked, trade.is_booked = block, True
         is_manager_first = desks.first == "manager"
-        turns = list_turns(self.broker, booking.number, old, block, is_manager_first=is_manager_first)
+        *turns, last = list_turns(self.broker, booking.number, old, block, is_manager_first=is_manager_first)
         yield from self._take_turn(booking, chain(*turns), is_change=old is not None)
+        if desks.notice != "none" and desks.links == "allocation":
+            # Only the allocation joins the notice's MAST to the confirmations', so they must not overtake it.
+            yield None
+        yield from self._take_turn(booking, last, is_change=old is not None)
         if block and desks.allocation in AFFIRMING:
             yield None
             yield from self._take_turn(booking, self.manager.affirm(block), is_change=old is not None)
