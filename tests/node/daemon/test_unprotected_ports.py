@@ -97,7 +97,7 @@ def test_a_port_that_an_earlier_release_has_served_needs_protection_too(tmp_path
     added = add_client(folder, "added", like=served).rename(tmp_path / "added.toml")
     protect(served)
     with Daemon(folder):
-        assert as_data("trades", folder)
+        assert as_data("trade", "list", folder)
         added = added.rename(served.with_name(added.name))
         refused = yakujo("reload", folder)
         assert refused.returncode == 1

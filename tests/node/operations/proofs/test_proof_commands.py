@@ -41,9 +41,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     assert made.returncode == 0, made.stderr
     with Daemon(folder) as daemon:
         daemon.drop("broker-files", folder / "samples" / "report.fix")
-        until(lambda: as_data("trades", folder))
+        until(lambda: as_data("trade", "list", folder))
         daemon.drop("manager-cp932", folder / "samples" / "allocations.csv")
-        until(lambda: as_data("trades", folder, "--status", "MAGR"))
+        until(lambda: as_data("trade", "list", folder, "--status", "MAGR"))
         until(lambda: all(q["waiting"] == 0 for q in as_data("status", folder)["deliveries"]))
         until(lambda: is_covered(folder))
         yield daemon

@@ -1,5 +1,6 @@
 """A custodian's MT537 and MT536 are lists of answers. An independent writer makes the statements."""
 
+import json
 import re
 import shutil
 from collections.abc import AsyncIterator
@@ -270,20 +271,20 @@ async def test_a_posting_is_compared_like_a_confirmation(bank: Bank):
     assert (bank.fund.settled, [one.field for one in bank.fund.discrepancies]) == (0, ["security"])
 
 
-async def test_discrepancies_are_fields_once_all_providers_read_them(bank: Bank):
-    """A reversal in the one form ends a discrepancy in the other."""
+async def test_a_reversal_ends_a_discrepancy_that_an_earlier_release_stored_as_a_sentence(bank: Bank):
     wrong = confirmation(bank.reference, 20_000, int(bank.ours.amount.value), account="F9")
     await bank.send(wrong)
     [found] = bank.fund.discrepancies
     assert found == ("account", "F9", "F1")
-    bank.node.change("UPDATE setting SET value = replace(value, 'discrepancy-fields', 'other')")
+    [(stored,)] = bank.node.rows("SELECT answer FROM custodian_answer")
+    answer = json.loads(stored)
+    assert answer.pop("discrepancies") == [{"confirmed": "F9", "field": "account", "instructed": "F1"}]
+    reason = {"code": "YKJO/DIFFERS", "text": "account: confirmed F9, instructed F1"}
+    answer["statuses"] = [*answer.get("statuses", ()), {"stage": "failing", "reasons": [reason]}]
+    bank.node.change("UPDATE custodian_answer SET answer = ?", json.dumps(answer))
+    assert bank.fund.discrepancies == (found,)
     await bank.send(wrong.replace(b"NEWM", b"RVSL"))
     assert bank.fund.discrepancies == ()
-    await bank.send(wrong.replace(b"SEME//S", b"SEME//Z"))
-    assert bank.fund.discrepancies == (found,)
-    first, *later = (text for (text,) in bank.node.rows("SELECT answer FROM custodian_answer"))
-    assert '"discrepancies":[{"confirmed":"F9","field":"account","instructed":"F1"}]' in first
-    assert all("discrepancies" not in one and "account: confirmed F9, instructed F1" in one for one in later)
 
 
 async def test_only_a_settlement_at_a_declared_custodian_settles(bank: Bank):
