@@ -39,7 +39,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.base.logs import muted_log
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import NodeKeys
-from node.core.store import outbox_table, raw_table
+from node.core.store import delivery_table, outbox_table, raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.raw_table import StoredArrival
 from node.core.store.replicated_rows import stop_recording
@@ -407,6 +407,15 @@ class DryRun:
             self._instructor.apply_decision(self.connection, action)
 
 
+class _ScratchRun(DryRun):
+    """A dry run whose links take each instruction at once, so that a change leads to its cancellation."""
+
+    @override
+    def _apply_note(self, kind: str, body: bytes, secret: DaySecret) -> None:
+        super()._apply_note(kind, body, secret)
+        delivery_table.mark_all_delivered(self.connection)
+
+
 @contextmanager
 def open_dry_run(
     connection: sqlite3.Connection,
@@ -429,7 +438,8 @@ def scratch_run(state: NetworkState, sp: str, clients: Mapping[str, Client], tod
     """Open a dry run on an empty, temporary store: for firms and clients that no node knows yet."""
     with TemporaryDirectory() as folder, closing(open_store(Path(folder) / STORE_FILE)) as connection:
         connection.execute("BEGIN")
-        with open_dry_run(connection, state, sp, clients, today) as run:
+        with muted_log():
+            run = _ScratchRun(connection, state, sp, clients, today, limit=math.inf)
             for lei in sorted({one.institution.lei for one in clients.values() if one.settings.instructions}):
                 run.start_instructing(lei)
             yield run
