@@ -247,16 +247,17 @@ async def test_linked_places_are_equal(tmp_path, place, is_sent):
         assert list_problems(scene.sp2, INVESTOR) == []
 
 
-async def test_the_ledger_has_the_own_place_where_release_0_7_0_ignores_it(tmp_path):
+async def test_the_own_place_is_read_from_the_ledger_also_where_release_0_10_0_wrote_it(tmp_path):
     async with running(scene := build_scene(tmp_path)):
         await approve_ssi(scene, scene.sp2, FRANKFURT)
         await agree(scene, state_place(PARIS))
         [(text,)] = scene.sp2.rows("SELECT expand(instruction) FROM instruction")
         with closing(scene.sp2.reading()) as connection:
             record = start_record(connection, SettlementInstruction.model_validate_json(text))
-        encoded = encode_record(record)
-        assert "own_place" not in str(cbor2.loads(encoded)["row"])
-        assert decode_records([encoded]) == [record]
+        without = record.row._replace(content=record.row.content.replace(f'"own_place":"{FRANKFURT}",', ""))
+        released = cbor2.loads(encode_record(record)) | {"row": without, "own_place": FRANKFURT}
+        assert "own_place" not in without.content
+        assert decode_records([encode_record(record), cbor2.dumps(released)]) == [record, record]
         assert f'"own_place":"{FRANKFURT}"' in record.row.content
 
 
