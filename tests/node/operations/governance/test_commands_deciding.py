@@ -230,7 +230,7 @@ def test_master_data_and_corrections(node: Daemon, tmp_path: Path):
 def test_a_list_longer_than_an_entry_of_the_ledger_is_submitted_at_once(node: Daemon, tmp_path: Path):
     listing, funds, statements = tmp_path / "list.csv", tmp_path / "funds.csv", tmp_path / "funds.json"
     isins = [f"JP3{number:08}" for number in range(400)]
-    listing.write_text("isin\n" + "".join(f"{one}{isin.calc_check_digit(one)}\n" for one in isins))
+    listing.write_text("isin,kind\n" + "".join(f"{one}{isin.calc_check_digit(one)},share\n" for one in isins))
     assert "the list has 2 parts" in run_ok("propose", "master-data", listing, node.folder)
     funds.write_text("account\n" + "".join(f"MANY-{number}\n" for number in range(400)))
     signed = signing(node, MANAGER, statements)
