@@ -3894,7 +3894,7 @@ class Today(TypedDict):
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
     custodian answers that match no instruction. rejected: the institution's messages of the day that were
     rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
-    any day that an error has put on hold at the service provider. queued: the 20 most urgent groups of the
+    any day that are on hold at the service provider. queued: the 20 most urgent groups of the
     work queue that nothing above names: those of other days, approvals and unsent uploads. queued_more: the
     number of items in further groups.
     """

@@ -1,4 +1,4 @@
-"""Describe to an institution's staff the work that an error has put on hold at its service provider."""
+"""Describe to an institution's staff the work that is on hold at its service provider."""
 
 from collections.abc import Iterator, Sequence
 from datetime import date, timedelta
@@ -8,6 +8,7 @@ from canonical.amounts import plain
 from node.core.store import rejected_deliveries
 from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
 from node.pipeline.history.trade_results import has_changed_since
+from node.pipeline.publishing.suspension import is_suspended
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.models import Acts, OpenCause, OpenRow, Words
 from node.reporting.inspection.entry_times import read_entry_time
@@ -32,6 +33,9 @@ def list_delays(
         if item.kind in _DELAYS and only in ("", item.trade):  # a failed message is among the rejections
             groups.setdefault((_DELAYS[item.kind], item.institution), []).append(item)
     found = [_cause(view, institution, _DELAYS[items[0].kind], items, rows_max) for items in groups.values()]
+    if is_suspended(view.connection, view.network_state):
+        everything = WorkItem(WorkKind.MATCHING, "", "", institution, "")
+        found.append(_cause(view, institution, "suspended", [everything], rows_max))
     if changed := list(_changed_by_hand(view, institution, day - _SHOWN_AFTER_SETTLEMENT, only)):
         cause = _cause(view, institution, _BY_HAND, changed, rows_max)
         own = {"acts": Acts.YOU, "whose": words("party_you"), "step": words("delay_by-hand_step")}

@@ -30,6 +30,7 @@ from node.pipeline.publishing.capabilities import list_upgraded_since
 from node.pipeline.publishing.suspension import is_suspended
 from node.pipeline.publishing.upgrade_state import record_announcement
 from node.pipeline.replica.announcements import AnnouncementHandler
+from node.reporting.breaks.delays import list_delays
 from node.reporting.inspection.status import read_node_status
 
 UNREAD = "SELECT client FROM raw WHERE state = 'stored'"
@@ -117,6 +118,12 @@ def test_only_a_member_from_an_outdated_release_may_have_missed_records(tmp_path
         assert list_upgraded_since(connection, 5, ["sp3"]) == expected
 
 
+def read_delays(firms: TwoProviders) -> list[str]:
+    """Read what Today and `trade breaks` tell the broker's staff about their provider."""
+    with open_reader(firms.nodes[BROKER]) as view:
+        return [one.title.en for one in list_delays(view, BROKER, date(2026, 11, 20), 0)]
+
+
 async def test_beside_an_outdated_member_all_input_waits_and_is_read_in_order(firms: TwoProviders):
     scene = firms.scene
     await firms.play(1, "allocate confirm")
@@ -135,7 +142,9 @@ async def test_beside_an_outdated_member_all_input_waits_and_is_read_in_order(fi
         assert "have not made 0.10.0 final: sp3." in scene.sp1.alarms()["suspended/members"]
         assert check(scene.sp1) == {"members": ("error", scene.sp1.alarms()["suspended/members"])}
         assert [verdict for verdict, _ in check(scene.sp3).values()] == ["warning"], "it is to follow"
+        assert read_delays(firms) == ["Your service provider waits for an upgrade of the network"]
     await firms.expect({2: "held"}, 1)
+    assert read_delays(firms) == []
     assert [node.rows(UNREAD) for node in (scene.sp1, scene.sp2)] == [[], []]
     assert (check(scene.sp1), "suspended/members" in scene.sp1.alarms()) == ({}, False)
 
