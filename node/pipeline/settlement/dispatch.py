@@ -86,6 +86,7 @@ class InstructionDispatcher:
         self._deliveries = deliveries
         self._facts = facts
         self._checks = checks
+        self._withheld: tuple[tuple[str, int], bool] | None = None  # for one result and second
 
     def issue(self, connection: sqlite3.Connection, result: Result, message: SettlementInstruction) -> bool:
         """Decide a message if this host is its sender, or else await its record. True if it is now held."""
@@ -349,14 +350,20 @@ class InstructionDispatcher:
             addressees=addressees,
             may_be_known=may_be_known,
             is_in_transit=is_in_transit,
-            withheld_since=epoch_microseconds()
-            if list_outdated_nodes(connection, self._network_state)
-            else 0,
+            withheld_since=self._find_withheld_since(connection, result),
             outcome=result.id,
             source=find_source(result),
         )
         publish_record(connection, decided)
         return None
+
+    def _find_withheld_since(self, connection: sqlite3.Connection, result: Result) -> int:
+        """Return the time if a record must wait for an outdated node; else 0. A trade's funds ask once."""
+        now = epoch_microseconds()
+        asked = result.id, now // 1_000_000
+        if self._withheld is None or self._withheld[0] != asked:
+            self._withheld = asked, bool(list_outdated_nodes(connection, self._network_state))
+        return now if self._withheld[1] else 0
 
     def _prepare(
         self,
