@@ -42,6 +42,7 @@ from node.core.ledger.entry import (
     GrantEntry,
     KeyEntry,
     RetireEntry,
+    decode_entry,
 )
 from node.pipeline.contracts.attestation import build_attestation
 from node.pipeline.contracts.identity import contract_id
@@ -104,9 +105,10 @@ async def test_words_that_make_no_sense_stop_nobody(scene: Scene, name: str):
     async with running(scene):
         await applied(scene, forged("sp2", 1, *WORDS[name]()))
         await assert_goes_on(scene)
-        is_ahead = name == "a secret for a day after the last"
-        assert list(scene.sp1.alarms()) == ([f"day secret/{BROKER}/{INVESTOR}"] if is_ahead else [])
+        assert scene.sp1.alarms() == {}
         assert scene.sp3.alarms() == {}
+        [(newest,)] = scene.sp1.rows("SELECT entry FROM day_key ORDER BY position DESC LIMIT 1")
+        assert decode_entry(newest).day == datetime.date(2026, 11, 20), "a chain that is ahead is rewound"
 
 
 @pytest.mark.usefixtures("earlier_intake")

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from inherited_store import load_scene, state
+from scenes.ledger.versions import activate, vote
 from scenes.nodes.instructing_node import CustodianBooks, send
 from scenes.nodes.network_setup import INVESTOR
 from scenes.nodes.scene import Scene, running, until
@@ -26,7 +27,9 @@ LIVE = "SELECT reference FROM instruction WHERE standing = 'instructed'"
 
 
 async def upgrade(scene: Scene) -> CustodianBooks:
-    """Wait for the review, and return what the custodians hold."""
+    """Wait for the review, vote for today's matching, and return what the custodians hold."""
+    await scene.settled()
+    await vote(scene, activate(), "sp1")
     books = CustodianBooks(scene)
     sent = await books.receive()
     assert (len(sent), books.list_live("TWICE")) == (22, [(1600, 1_597_600)] * 2), "as 0.4.0 has sent them"
