@@ -21,7 +21,12 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.heavy
 @pytest.mark.parametrize(
-    "command", [renew, downgrade, lambda folder: add(folder, institution="YAKUJOTRIALFUNDS9911")]
+    "command",
+    [
+        renew,
+        lambda folder: downgrade(folder, to=folder),
+        lambda folder: add(folder, institution="YAKUJOTRIALFUNDS9911"),
+    ],
 )
 def test_nothing_is_made_that_the_node_cannot_read(
     folder: Path, command: Callable[[Path], None], monkeypatch: pytest.MonkeyPatch

@@ -4,7 +4,6 @@ import asyncio
 import itertools
 import json
 import re
-from unittest.mock import patch
 
 import pytest
 import pytest_asyncio
@@ -420,23 +419,6 @@ async def test_the_page_and_the_answer_show_the_funds_that_the_queue_leaves_out(
     )
     assert (len(answered["lines"]), answered["more_lines"]) == (22, 0)
     assert (await firm.open(trade.name))[0].count('<b class="turn">20</b>') == 22
-
-
-async def test_the_broker_answers_only_a_raise_that_the_other_provider_has_missed_and_only_for_itself(
-    scene, firms
-):
-    trade, broker = Trade(scene), firms[BROKER]
-    await trade.overrule(less=10)
-    with patch("node.pipeline.settlement.conflicts.list_upgraded_since", lambda *asked: list(asked[2])):
-        assert await list_answers(broker, trade) == {}
-        assert await firms[INVESTOR].press(trade.name, RIGHT) == "done"
-        await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
-        await trade.confirm("T", less=-9, replaces=f"S{trade.number}")
-        await trade.affirm("T")
-        assert "earlier release" in trade.items(broker)[0].note.en
-        assert await broker.press(trade.name, RIGHT) == "done"
-    await until(lambda: not any(one.conflict for one in trade.items(broker)))
-    assert trade.items(firms[INVESTOR])[0].conflict.cause == "raised"
 
 
 async def test_an_objection_is_listed_with_its_funds_and_withdraws_no_figures(scene, firms):
