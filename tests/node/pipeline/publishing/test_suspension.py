@@ -14,9 +14,16 @@ from scenes.ledger.versions import BY_NAME, activate, vote
 from scenes.nodes.added_nodes import add_node
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded
 from scenes.nodes.scene import PACE, Node, running, until
-from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, as_earlier_release
+from scenes.nodes.upgrades import FINAL_0_10_0, OF_0_9_0, PENDING_0_10_0, as_earlier_release, upgrade
 from scenes.stores.store_reader import open_reader
-from scenes.trading.contradicted_trades import SOUND, TwoProviders, list_quantities, read_instructed
+from scenes.trading.contradicted_trades import (
+    MISCORRECTED,
+    SOUND,
+    TwoProviders,
+    list_quantities,
+    read_conflicts,
+    read_instructed,
+)
 
 from adapters.clock import epoch_microseconds
 from node.consortium.network.act import InstalledContracts
@@ -116,6 +123,18 @@ def test_only_a_member_from_an_outdated_release_may_have_missed_records(tmp_path
         for position, names in ((1, before), (9, PENDING_FROM_0_10_0), (12, ("release-0-11-0",))):
             record_announcement(connection, "sp3", position, CapabilitiesEntry(names), has_run=position > 1)
         assert list_upgraded_since(connection, 5, ["sp3"]) == expected
+
+
+async def test_a_firm_is_told_if_the_other_provider_may_have_missed_its_objection(firms: TwoProviders):
+    async def is_told() -> bool:
+        await firms.expect({1: "held"})
+        item = read_conflicts(await firms.call(INVESTOR, "get_queue"))[1]
+        return "ran an earlier release at the time" in json.dumps(item)
+
+    await firms.play(1, MISCORRECTED)
+    assert not await is_told()
+    await upgrade(firms.scene, firms.nodes[BROKER], names=OF_0_9_0)
+    assert await is_told()
 
 
 def read_delays(firms: TwoProviders) -> list[str]:
