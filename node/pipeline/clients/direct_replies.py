@@ -16,7 +16,7 @@ from adapters.messages import code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.identifiers import Party
-from canonical.journal.stances import Stance, StanceKind
+from canonical.journal.stances import Stance
 from canonical.message import Kind, Role
 from canonical.problems import Problem
 from canonical.result import Source
@@ -98,16 +98,16 @@ def build_rejection(
     return DirectReply(name, echo, answer, content=mapped, objections=read_stated(mapped))
 
 
-def hold_trades(rejection: DirectReply, references: Sequence[str]) -> DirectReply:
-    """Make a rejected report object to earlier messages, given by their references on the ledger.
+def hold_trades(rejection: DirectReply, stances: Sequence[Stance]) -> DirectReply:
+    """Make a rejected message object to earlier ones, given by their references on the ledger.
 
     It counts as a change of the first, so an accepted change of that message resolves the rejection.
     """
     target = CANCELS if CANCELS in rejection.echo else REPLACES
     return replace(
         rejection,
-        echo={**rejection.echo, target: references[0]},
-        objections=tuple(Stance(StanceKind.CORRECTS, one) for one in references),
+        echo={**rejection.echo, target: stances[0].reference} if stances else rejection.echo,
+        objections=tuple(stances),
         has_resolved_objections=True,
     )
 

@@ -17,7 +17,6 @@ from node.pipeline.history.message_state import (
     record_message,
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
-from node.pipeline.inbound.steps.late_reports import record_fill
 from node.pipeline.inbound.steps.seen_versions import note_rejected_versions
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.outbound.client_rejects import record_client_reject
@@ -46,9 +45,8 @@ def record_item(
 def record_reply(
     connection: sqlite3.Connection, client: Client, raw: StoredArrival, item: DirectReply, gate: WaitingGate
 ) -> None:
-    """Record a message that is answered without the ledger, with its fill and any rejected versions."""
+    """Record a message that is answered without the ledger, with any rejected versions."""
     record_item(connection, raw, item, item.fate, get_reference(item))
-    record_fill(connection, client, raw, item.name, item.echo)
     if item.answer.problems:
         record = partial(gate.record_ended, connection, client, raw=raw.id, mapping=item.name, echo={})
         note_rejected_versions(connection, client, item.echo, record)

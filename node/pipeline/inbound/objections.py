@@ -11,8 +11,9 @@ from typing import Final
 from adapters.messages import code_of
 from canonical.answer import AnswerStatus
 from canonical.journal.objections import shorten_digest
-from canonical.journal.stances import CHANGES, RESPONSES, Stance, StanceKind, read_objections
+from canonical.journal.stances import RESPONSES, Stance, StanceKind
 from canonical.message import Role
+from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.clients.client import Client
@@ -23,6 +24,7 @@ from node.pipeline.clients.message_parser import (
     ParsedSubmission,
     UnresolvedMessage,
     get_reference,
+    reject_valid_message,
 )
 from node.pipeline.clients.stated_objections import NegativeStatus
 from node.pipeline.history.by_reference import find_submissions
@@ -33,11 +35,7 @@ from node.pipeline.history.same_trade import has_same_values
 from node.pipeline.history.trade_outline import TradeOutline, load_outlines, outline_messages
 from node.pipeline.history.versions import find_versions
 from node.pipeline.inbound.steps.counterparty import list_meant_messages
-from node.pipeline.inbound.steps.execution_ids import (
-    find_changed_execution,
-    list_undated_rivals,
-    resolve_execution,
-)
+from node.pipeline.inbound.steps.execution_reports import ExecutionIntake
 from node.pipeline.inbound.steps.seen_versions import is_below_rejected, is_outdated
 from node.pipeline.tables.changed_trades import CHANGED_TRADES, load_changes, load_versions
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
@@ -57,6 +55,7 @@ _OUTDATED: Final = frozenset(
     for code in ("other_version", "was_cancelled", "cancels_again")
 ) | {"waiting_overwritten"}
 """The rejections of what may be an old file. It must not stop the trade that has been corrected since."""
+_BY_ENGINE: Final = Problem(field="message", rule=Rule.STRUCTURE, text="the link has rejected the message")
 _UNAPPLIED_STATES: Final = ("upload_funds_omitted", "upload_awaits_consent", "upload_change_of_counterparty")
 _MARKS: Final = {Mark.AMEND: StanceKind.CORRECTS, Mark.CANCEL: StanceKind.CANCELS}
 
@@ -72,19 +71,12 @@ class ObjectionPublisher:
         codes = [code_of(problem.text) for problem in reply.answer.problems]
         stances = [*self._list_table_changes(reply, codes)] if codes else []
         stances = self._drop_outdated(reply.echo, stances or [*reply.objections])
-        # A correction of a complete order cites no notice: it changes its order's, whatever it names.
-        changed = find_changed_execution(reply.echo) if codes and reply.valid is None else ""
-        if changed and not stances:
-            stances = [Stance(StanceKind.CORRECTS, changed)]
         if stances and not any(one.get("code") in _OUTDATED for one in codes):
             deal = StatedDeal.model_validate_json(reply.echo.get(STATED_DEAL, "{}"))
             other = deal.counterparty.lei if deal.counterparty else None
-            if changed and deal.counterparty:  # other clients' reports may have the same ExecID
-                own = self._client.institution.lei
-                directory = self._parser.directory.for_firm(own, deal.trade_date)
+            if deal.counterparty:  # references recur among counterparties
+                directory = self._parser.directory.for_firm(self._client.institution.lei, deal.trade_date)
                 other = known.lei if (known := directory.institution(deal.counterparty)) else other
-                rivals = list_undated_rivals(self._connection, (own, other or ""), reply.echo)
-                stances = [stances[0]._replace(reference=one) for one in rivals] or stances
             self._publish(reply, get_reference(reply), stances, reply.valid, other)
         elif IDENTITY in reply.echo:
             self._end_earlier(reply)
@@ -106,10 +98,12 @@ class ObjectionPublisher:
         sent = MessageIdentity(reference, lei, item.source, item.echo.get(CONTENT, item.source))
         if find_accepted(self._connection, sent) is not None:
             return
+        executions = ExecutionIntake(self._connection, self._parser, self._client)
         if isinstance(item, DirectReply):
-            self.take_reply(item)
+            self.take_reply(executions.aim_objections(item))
         else:
-            self._publish(item, reference, read_objections(item.submission.messages), item.submission)
+            reply = reject_valid_message(self._client, item, _BY_ENGINE)
+            self._publish(item, reference, executions.aim_objections(reply).objections, item.submission)
 
     def _drop_outdated(self, echo: Mapping[str, str], stances: list[Stance]) -> list[Stance]:
         """Leave out the stances of a table's rows whose version is below an accepted one."""
@@ -153,8 +147,6 @@ class ObjectionPublisher:
             first = valid.messages[0]
             counterparty = (first.investor if client.institution.role is Role.BROKER else first.broker).lei
         with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
-            if not (isinstance(item, DirectReply) and item.has_resolved_objections):
-                stances = [self._aim(one, item.echo, counterparty) for one in stances]
             for stance in dict.fromkeys(stances):
                 if (found := self._resolve(stance, counterparty)) is None:
                     continue
@@ -168,14 +160,6 @@ class ObjectionPublisher:
                     publish_stance(self._connection, item.source, dated)
                     is_found = True
         return is_found
-
-    def _aim(self, stance: Stance, echo: Mapping[str, str], counterparty: str | None) -> Stance:
-        """Keep a bust or correction of a fill from naming another day's report with the same ExecID."""
-        own = self._client.institution
-        if stance.kind not in CHANGES or own.role is not Role.BROKER:
-            return stance
-        meant = resolve_execution(self._connection, (own.lei, counterparty), stance.reference, echo)
-        return stance._replace(reference=meant)
 
     def _resolve(self, stance: Stance, counterparty: str | None) -> tuple[StanceParties, Stance] | None:
         """Find the relationship and full reference of the message that a stance names, if only one fits."""

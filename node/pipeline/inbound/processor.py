@@ -16,7 +16,7 @@ from node.core.store.part_table import drop_arrival, find_held, is_held
 from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import savepoint, set_aside
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.direct_replies import DirectReply, hold_trades
 from node.pipeline.clients.message_parser import (
     Item,
     MessageParser,
@@ -67,19 +67,17 @@ from node.pipeline.inbound.steps.counterparty import (
     blame_unknown_reference,
     find_counterparty,
 )
-from node.pipeline.inbound.steps.earlier_formats import record_open_order
-from node.pipeline.inbound.steps.late_reports import record_fill
+from node.pipeline.inbound.steps.execution_reports import ExecutionIntake
 from node.pipeline.inbound.steps.link_changes import address_cancellation
-from node.pipeline.inbound.steps.reuploads import may_be_renamed
-from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrite_types import Doubt, Recorded, Repeat, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
+from node.pipeline.inbound.steps.traits import may_be_renamed
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
 from node.pipeline.inbound.unknown_codes.supersession import list_corrected_rejections, retarget_assembled
-from node.pipeline.inbound.working_orders import OrderTotalPublisher
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
@@ -358,6 +356,7 @@ class MessageProcessor:
             case DirectReply():
                 item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
                 outlined = with_outlines(self._parser().directory, client, item)
+                outlined = self._open_executions(connection, client).take_reply(raw, outlined)
                 record_reply(connection, client, raw, outlined, self.gate)
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
@@ -371,7 +370,7 @@ class MessageProcessor:
             case NegativeStatus():
                 ObjectionPublisher(connection, self._parser(), client).take_status(item)
             case OpenOrder():
-                self._take_open_order(connection, raw, item)
+                self._open_executions(connection, client).take_open_order(raw, item)
             case ParsedCustodianResponse():
                 return self._take_response(connection, raw, number, item)
             case ParsedStatement() | ParsedStatementLine():
@@ -379,13 +378,8 @@ class MessageProcessor:
                     return self.process_item(connection, raw, number, refusal)
         return ANSWERED
 
-    def _take_open_order(self, connection: sqlite3.Connection, raw: StoredArrival, item: OpenOrder) -> None:
-        client = self._clients[raw.client]
-        record_open_order(connection, raw, item)
-        if item.report is not None:
-            echo = client.mapping(item.name).read_echo(item.report.fields)
-            record_fill(connection, client, raw, item.name, echo)
-        OrderTotalPublisher(connection, self._parser(), client).take_fill(item)
+    def _open_executions(self, connection: sqlite3.Connection, client: Client) -> ExecutionIntake:
+        return ExecutionIntake(connection, self._parser(), client)
 
     def _take_response(
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ParsedCustodianResponse
@@ -420,10 +414,13 @@ class MessageProcessor:
                 connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record
             )
         )
-        OrderTotalPublisher(connection, self._parser(), client).take_change(ready, meant)
+        self._open_executions(connection, client).take_rewritten(raw, ready, meant)
         match meant:
-            case None:
+            case Repeat() | Recorded():
                 return ANSWERED
+            case Doubt(problem, between):
+                reply = hold_trades(reject_valid_message(client, ready, problem), between)
+                return self.process_item(connection, raw, 0, reply)
             case DirectReply():
                 return self.process_item(connection, raw, 0, meant)
             case Problem():
@@ -463,7 +460,7 @@ class MessageProcessor:
         queue_submission(connection, ready.plaintext, ready.submission.sender, *ready.parties)
         self._own.add(ready.plaintext, ready.submission, ready.digests)
         record_item(connection, raw, ready, MessageState.UNDER_WAY)
-        record_fill(connection, self._clients[raw.client], raw, ready.name, ready.echo, is_notice=True)
+        self._open_executions(connection, self._clients[raw.client]).take_queued(raw, ready)
         return "ordered"
 
     def _resolve(

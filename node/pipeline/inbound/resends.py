@@ -52,8 +52,7 @@ from node.pipeline.inbound.multipart import digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import build_status_reply
-from node.pipeline.inbound.steps.cumulative_reports import is_correction
-from node.pipeline.inbound.steps.execution_ids import name_execution
+from node.pipeline.inbound.steps.execution_reports import is_correction, name_execution
 from node.pipeline.inbound.steps.link_changes import is_unnumbered
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED

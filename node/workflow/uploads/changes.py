@@ -22,7 +22,7 @@ from node.pipeline.clients.staff import build_staff_client, encode_staff_message
 from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.pending_submissions import iter_pending_submissions
 from node.pipeline.history.versions import Messages
-from node.pipeline.inbound.steps.rewrite_types import RewriteContext
+from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.tables.column_guess import COUNTERPARTY
@@ -222,6 +222,7 @@ class ChangeFinder:
             result = apply_rewrites(sent) if with_store else item.submission
         if isinstance(result, Submission):
             return self._summarise(result.messages)
+        result = result.problem if isinstance(result, Doubt) else result
         problems = result.answer.problems if isinstance(result, DirectReply) else ()
         problems = (result,) if isinstance(result, Problem) else problems
         found = [draft.locate(self._layout, problem) for problem in problems]

@@ -13,6 +13,7 @@ from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
 from canonical.contracts.facade import Half, links_of, list_references, named
 from canonical.identifiers import LinkKind
+from canonical.journal.stances import Stance, StanceKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.problems import Rule
 from canonical.submission import Submission
@@ -171,4 +172,7 @@ def _keeps_busted_shares(change: Message, target: ExecutionNotice, echo: Mapping
 
 def _reject(sent: RewriteContext, cited: str, text: CodedText, held: list[str]) -> DirectReply:
     problem = build_problem(field=_CORRECTED_EXECUTION, value=cited, rule=Rule.STRUCTURE, text=text)
-    return hold_trades(reject_valid_message(sent.client, sent.ready, problem), held)
+    return hold_trades(
+        reject_valid_message(sent.client, sent.ready, problem),
+        [Stance(StanceKind.CORRECTS, one) for one in held],
+    )

@@ -19,6 +19,7 @@ from adapters.mapping.machine_values import fix_time_to_iso
 from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.identifiers import LinkKind
+from canonical.journal.stances import Stance, StanceKind
 from canonical.message import ExecutionNotice, Message
 from canonical.problems import Rule
 from canonical.security import YEARS
@@ -97,7 +98,10 @@ def check_late_report(
         problem = build_problem(
             field=_TRADE_DATE, rule=Rule.REQUIRED, text=CodedText("report_of_several_days")
         )
-        return hold_trades(reject_valid_message(client, ready, problem), [one.reference for one in named])
+        return hold_trades(
+            reject_valid_message(client, ready, problem),
+            [Stance(StanceKind.CORRECTS, one.reference) for one in named],
+        )
     if (other := _find_other_day(connection, client, directory, ready.name, report, ready.echo)) is None:
         return None
     assert isinstance(report, ExecutionNotice), "no other report has a date"
@@ -110,7 +114,7 @@ def check_late_report(
     # A report that only repeats the totals says nothing against the trade.
     if other.notice is None or other.notice.block == report.block:
         return replace(reply, objections=())
-    return hold_trades(reply, [other.notice.reference])
+    return hold_trades(reply, [Stance(StanceKind.CORRECTS, other.notice.reference)])
 
 
 def is_undated(client: Client, name: str, echo: Mapping[str, str]) -> bool:

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 from canonical.message import Cancellation, Message
 from canonical.submission import Submission
-from node.pipeline.clients.client import Client
 from node.pipeline.history.own_references import find_accepted, find_original_reference, is_generated
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import is_replaceable, list_superseded, load_side, was_amended
 from node.pipeline.history.versions import find_own_versions, number_version
+from node.pipeline.inbound.steps.rewrite_types import Repeat
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 
 
@@ -69,24 +69,14 @@ def _find_generated(connection: sqlite3.Connection, submission: Submission, targ
     return names[0] if len(names) == 1 and originals[names[0]] == {target} else None
 
 
-def may_reuse_reference(client: Client, name: str) -> bool:
-    """Return whether an amendment that a mapping reads may have the reference that it replaces."""
-    return not (client.format.unmapped or client.mapping(name).parts or client.is_cumulative(name))
-
-
-def may_be_renamed(client: Client, name: str) -> bool:
-    """Return whether a message that a mapping reads may reach the ledger under another reference."""
-    return may_reuse_reference(client, name) or client.is_cumulative(name)
-
-
-def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
-    """Turn a re-uploaded trade into a replacement of its earlier version; None if it is unchanged."""
+def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> Submission | Repeat:
+    """Turn a re-uploaded trade into a replacement of its earlier version, unless it is unchanged."""
     first = submission.messages[0]
     if isinstance(first, Cancellation) or first.replaces is not None:
         return submission
     sent, in_force, *_ = find_own_versions(connection, submission, first.reference, is_upload=True)
     if _content(in_force) == _content(submission.messages):
-        return None
+        return Repeat(first.reference)
     name, before = (
         number_version(first.reference, len(sent) + 1),
         {one.kind: one.reference for one in in_force},

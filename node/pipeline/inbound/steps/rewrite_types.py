@@ -2,9 +2,11 @@
 
 import sqlite3
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Final, NamedTuple, TypeAlias
 
+from canonical.journal.stances import Stance
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
@@ -30,8 +32,33 @@ class RewriteContext(NamedTuple):
     record_ended: Callable[[SupersededMessage], None] = lambda _: None
 
 
-RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
-"""The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
+@dataclass(frozen=True, slots=True)
+class Repeat:
+    """The message says nothing but what an earlier one has said. of: that one's reference."""
+
+    of: str
+
+
+@dataclass(frozen=True, slots=True)
+class Recorded:
+    """The message has had its effect at this node, and needs nothing on the ledger."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Doubt:
+    """The message may mean any of several trades. It is rejected, and holds them all.
+
+    between: what it would say against each, by the references that their messages have on the ledger.
+    """
+
+    problem: Problem
+    between: tuple[Stance, ...]
+
+
+RewriteResult: TypeAlias = Submission | Repeat | Recorded | Doubt | Problem | DirectReply
+"""The submission as it is placed, or the named end of its route. A `Problem` rejects it."""
 
 RewriteFunction: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
 

@@ -2,7 +2,7 @@
 
 To learn why a message was misread, read `REWRITES` at the end of this file. Skip the steps whose `when` does
 not hold for the client (see `traits`). Each other step gets the submission as the one before has left it. The
-first to return a rejection, a reply or None ends the route, and the message is not submitted.
+first to return anything else ends the route, and the message is not submitted.
 
 A new step names in `after` the steps that it relies on, and is added to the `after` of those that rely on it.
 A step that copies a submission or queries the store takes the message off the `fast_path`.
@@ -38,7 +38,6 @@ from node.pipeline.inbound.steps.citations import (
     check_previous,
     without_filler_reference,
 )
-from node.pipeline.inbound.steps.cited_executions import check_cited_execution
 from node.pipeline.inbound.steps.consent import combine_consent
 from node.pipeline.inbound.steps.correction import (
     rewrite_fund_correction,
@@ -46,13 +45,10 @@ from node.pipeline.inbound.steps.correction import (
 )
 from node.pipeline.inbound.steps.correction_blockers import find_correction_blocker
 from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
-from node.pipeline.inbound.steps.cumulative_reports import find_unknown_security, link_earlier_report
-from node.pipeline.inbound.steps.earlier_formats import with_earlier_format
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.early_cancellations import cancel_unsubmitted
-from node.pipeline.inbound.steps.execution_ids import with_unique_execution
+from node.pipeline.inbound.steps.execution_reports import name_report, place_report
 from node.pipeline.inbound.steps.implied_block import with_implied_block
-from node.pipeline.inbound.steps.late_reports import check_late_report
 from node.pipeline.inbound.steps.link_changes import apply_table_rows
 from node.pipeline.inbound.steps.part_answers import answer_whole_request
 from node.pipeline.inbound.steps.repeated_amendments import check_repeated_amendment
@@ -75,6 +71,7 @@ from node.pipeline.inbound.steps.rewrite_types import (
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
+from node.pipeline.inbound.steps.voided_allocations import succeed_voided
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
 
@@ -104,10 +101,6 @@ def _with_store(rewrite: Callable[[sqlite3.Connection, Submission], RewriteResul
 
 def _choose_relationship(sent: RewriteContext, submission: Submission) -> RewriteResult:
     return with_cited_relationship(sent.connection, submission, sent.parser.directory)
-
-
-def _date_execution_id(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return with_unique_execution(sent.connection, submission, sent.ready.echo)
 
 
 def _drop_filler_reference(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -190,25 +183,6 @@ def _mark_unapproved(sent: RewriteContext, submission: Submission) -> RewriteRes
     return mark_unapproved(sent.connection, securities, submission, sent.client.institution)
 
 
-def _check_late_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return check_late_report(sent.connection, sent.client, sent.parser.directory, sent.ready) or submission
-
-
-def _add_earlier_format(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return with_earlier_format(sent.connection, sent.client.name, sent.parser, submission, sent.ready.echo)
-
-
-def _check_busted_security(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    if (problem := find_unknown_security(sent.connection, submission.messages[0], sent.ready.echo)) is None:
-        return submission
-    # It reaches no notice, so a report with the ExecID that it cites is another order's.
-    return replace(reject_valid_message(sent.client, sent.ready, problem), objections=())
-
-
-def _link_earlier_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return link_earlier_report(sent.connection, sent.parser, submission, sent.ready.echo)
-
-
 def _check_citations(sent: RewriteContext, submission: Submission) -> RewriteResult:
     if (misfit := check_citations(sent.connection, submission, sent.ready.echo)) is None:
         return submission
@@ -246,7 +220,7 @@ REWRITES: Final = (
     Rewrite(
         "date_execution_id",
         "Add the trade date to an ExecID that a report of another day has used.",
-        _date_execution_id,
+        name_report,
         when=(Trait.CUMULATIVE,),
         after={"choose_relationship": "A reference must be unique for each counterparty."},
     ),
@@ -446,44 +420,21 @@ REWRITES: Final = (
         when=(Trait.HAS_SSIS,),
         after={"apply_ssis": "It gives the stated details the roles in which they are compared."},
     ),
-    # Execution reports and uploads that repeat a trade
+    # Execution reports, uploads and allocations that take an earlier one's place
     Rewrite(
-        "check_late_report",
-        "Reject a report whose own time has given it another trade date than its fills have.",
-        _check_late_report,
-        when=(Trait.CUMULATIVE,),
+        "succeed_voided",
+        "Let a new allocation replace the mismatched one of its order, which the answer has voided.",
+        succeed_voided,
+        when=(Trait.PARTY,),
     ),
     Rewrite(
-        "check_cited_execution",
-        "Reject a bust or correction that would not change the report with the execution that it cites.",
-        check_cited_execution,
-        when=(Trait.CUMULATIVE,),
-        after={"check_late_report": "It has the plainer remedy for a report that only lacks its date."},
-    ),
-    Rewrite(
-        "add_earlier_format",
-        "Give a report the order format that only its order's earlier reports have stated.",
-        _add_earlier_format,
-        when=(Trait.CUMULATIVE,),
-    ),
-    Rewrite(
-        "check_busted_security",
-        "Reject a bust that reaches no notice, if its order's total cannot be filed under a security.",
-        _check_busted_security,
-        when=(Trait.CUMULATIVE,),
-    ),
-    Rewrite(
-        "link_earlier_report",
-        "Point a report at the notice that it replaces or cancels, or drop it if it adds nothing.",
-        _link_earlier_report,
+        "place_report",
+        "Point an execution report at the notice that it replaces or cancels.",
+        place_report,
         when=(Trait.CUMULATIVE,),
         after={
             "correct_rejected": "A correction of a recorded fill would be dropped if no notice exists.",
             "date_execution_id": "A notice with the report's own reference would pass as the same report.",
-            "check_late_report": "The notice is looked up by the report's trade date.",
-            "check_cited_execution": "The change would be dropped, or replace another report.",
-            "add_earlier_format": "It would take a report that has been linked for a correction.",
-            "check_busted_security": "A bust that reaches no notice would be dropped without a trace.",
         },
     ),
     Rewrite(
@@ -502,7 +453,7 @@ REWRITES: Final = (
         "Reject a message that does not fit the one that it cites, such as a new one that cites a live one.",
         _check_citations,
         when=(Trait.PARTY,),
-        after={"link_earlier_report": "A report that replaces the cited notice is not a new message."},
+        after={"place_report": "A report that replaces the cited notice is not a new message."},
     ),
     Rewrite(
         "check_previous",

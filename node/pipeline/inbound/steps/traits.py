@@ -3,7 +3,6 @@
 from enum import StrEnum, auto
 
 from node.pipeline.clients.client import Client
-from node.pipeline.inbound.steps.reuploads import may_reuse_reference
 
 
 class Trait(StrEnum):
@@ -44,3 +43,13 @@ def find_traits(client: Client, mapping: str, *, has_ssis: bool) -> frozenset[Tr
         Trait.CUMULATIVE if client.is_cumulative(mapping) else Trait.NOT_CUMULATIVE,
     )
     return frozenset((*alternatives, *(trait for trait, holds in optional.items() if holds)))
+
+
+def may_reuse_reference(client: Client, name: str) -> bool:
+    """Return whether an amendment that a mapping reads may have the reference that it replaces."""
+    return not (client.format.unmapped or client.mapping(name).parts or client.is_cumulative(name))
+
+
+def may_be_renamed(client: Client, name: str) -> bool:
+    """Return whether a message that a mapping reads may reach the ledger under another reference."""
+    return may_reuse_reference(client, name) or client.is_cumulative(name)
