@@ -139,6 +139,15 @@ class RecoveryNetwork(DrillNetwork):
                 self.repeated.add((sending.client, reference))
         self._before_loss = 0
 
+    def is_at_rest(self) -> bool:
+        """Return whether the nodes have collected every file, and are idle at the same ledger entry.
+
+        An accepted MT517 gets no answer, so only the folder shows that a resent one is still on its way. The
+        folders are checked first, because a node stores a file before it removes it.
+        """
+        folders = (one for one in self.clients.values() if isinstance(one, DemoFolderClient))
+        return not any(one.has_pending_input() for one in folders) and super().is_at_rest()
+
     def _allow_lost_part_receipts(self, block: ScenarioBlock) -> None:
         """Require one receipt of a set of messages. Those of its earlier parts are not on the ledger."""
         for key in ((one.client, one.reference) for one in block.expected if one.received > 1):
