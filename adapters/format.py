@@ -237,6 +237,7 @@ class FormatSettings(BaseModel):
     - says_less: it cannot carry everything in answers and copies; traces show what was lost.
     - transport_fields: a tree of the fields in which a resend may differ; None marks a whole field.
     - unmapped: the one message type of a format that is canonical already and needs no mappings.
+    - voiding_status: the field and code of an answer that voids an allocation, so that a new one follows.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -254,6 +255,7 @@ class FormatSettings(BaseModel):
     says_less: ClassVar[bool] = False
     transport_fields: ClassVar[Mapping[str, Any]] = {}
     unmapped: ClassVar[str] = ""
+    voiding_status: ClassVar[tuple[str, str] | None] = None
 
     kind: str
 

@@ -62,6 +62,7 @@ class FixSettings(FormatSettings):
     transport_fields: ClassVar[Mapping[str, Any]] = dict.fromkeys(
         ("9", "10", "34", "43", "52", "97", "122", "369")
     )
+    voiding_status: ClassVar[tuple[str, str] | None] = ("87", "1")  # AllocStatus: block-level reject
 
     kind: Literal["fix"] = "fix"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
     begin_string: Literal["FIX.4.2", "FIX.4.4", "FIXT.1.1"] = "FIX.4.4"

@@ -167,6 +167,13 @@ def search_submissions(connection: sqlite3.Connection, sender: str, texts: Seque
     return [body for (body,) in fetch_all(connection, query, sender, json.dumps(texts))]
 
 
+def find_rows_of_sources(connection: sqlite3.Connection, sources: Sequence[str]) -> dict[str, int]:
+    """Return the row of each submission with one of some source digests, which end their bodies."""
+    query = """SELECT CAST(substr(body, -66, 64) AS TEXT) AS source, MIN(id) FROM outbox
+        WHERE kind = 'submission' AND source IN (SELECT value FROM json_each(?)) GROUP BY source"""
+    return dict(fetch_all(connection, query, json.dumps(sources)))
+
+
 def search_sources(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
     """List the sources of the newest submissions that name a text. Needs the SQL function `names`."""
     query = """SELECT json_extract(CAST(body AS TEXT), '$.source') FROM outbox
