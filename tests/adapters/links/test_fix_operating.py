@@ -74,8 +74,10 @@ async def test_an_operator_looks_after_sessions(tmp_path: Path) -> None:
             await answered("B3")
             assert [value(each.raw, 34) for each in heard.arrivals[4:]] == ["2"]
 
-            done = await operator.types("client", "resend", "broker-fix", "--reference", "B3")
-            assert "1 answer" in done.stdout
+            assert (
+                "1 answer"
+                in (await operator.types("client", "resend", "broker-fix", "--reference", "B3")).stdout
+            )
             await until(lambda: heard.references()[5:] == ["B3"])
 
             file.unlink()
