@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from decimal import Decimal
 from functools import cached_property
+from itertools import islice
 from typing import Final, NamedTuple
 
 from canonical.amounts import total
@@ -51,13 +52,13 @@ from node.pipeline.history.trade_results import find_current_result, gives_trade
 
 _ORDER_LINKS: Final = (LinkKind.CLIENT_ORDER, LinkKind.INVESTOR_BLOCK)
 """The links that name an order. A broker may cite the allocation instead."""
-_SIDES_MAX: Final = 64
+_SIDES_MAX: Final = 32
 """How many of an order's latest trade sides are read."""
-_QUEUED_MAX: Final = 32
-"""A firm with more queued submissions about one order is sending its slices, and not following a reject."""
+_QUEUED_MAX: Final = 16
+"""With more queued submissions about one order, the firms are sending its slices."""
 
 
-class Deal(NamedTuple):
+class DealKey(NamedTuple):
     """The terms that all blocks of one order share."""
 
     side: Side
@@ -65,14 +66,14 @@ class Deal(NamedTuple):
     trade_date: date
 
 
-class Block(NamedTuple):
+class OrderBlock(NamedTuple):
     """One client message about a block. funds: their account keys; empty if it has none.
 
     common: its numbers that both firms know. half: its trade side; None if it is not submitted yet.
     """
 
     source: Source
-    deal: Deal
+    deal: DealKey
     quantity: Decimal
     price: Decimal
     funds: frozenset[str]
@@ -81,7 +82,7 @@ class Block(NamedTuple):
     half: Half | None = None
 
 
-def read_block(submission: Submission) -> Block | None:
+def read_block(submission: Submission) -> OrderBlock | None:
     """Read the block that a submission states; None if it states none."""
     first = submission.messages[0]
     terms, block = getattr(first, "terms", None), getattr(first, "block", None)
@@ -94,9 +95,9 @@ def read_block(submission: Submission) -> Block | None:
 
 
 def read_order_blocks(
-    connection: sqlite3.Connection, network: NetworkState, submission: Submission, new: Block
+    connection: sqlite3.Connection, network: NetworkState, submission: Submission, new: OrderBlock
 ) -> "OrderBlocks | None":
-    """Read the order of a new submission. None: its sender has no earlier block that could be mismatched."""
+    """Read the order of a new submission. None: no earlier block of its sender counts as mismatched."""
     order = OrderBlocks(connection, submission, new)
     return order if order.apply_outbox(network) else None
 
@@ -104,7 +105,7 @@ def read_order_blocks(
 class OrderBlocks:
     """The blocks of the orders that a submission names. new: the block that it states."""
 
-    def __init__(self, connection: sqlite3.Connection, submission: Submission, new: Block) -> None:
+    def __init__(self, connection: sqlite3.Connection, submission: Submission, new: OrderBlock) -> None:
         self._connection, self._submission, self._new = connection, submission, new
         self._first, self._role = submission.messages[0], _get_role(submission)
         self._links = [one for one in self._first.links if one.kind in _ORDER_LINKS]
@@ -112,11 +113,13 @@ class OrderBlocks:
         self._results, self._entries = list[Result](), list[journal.Entry]()
 
     def apply_outbox(self, network: NetworkState) -> bool:
-        """Match the order's queued submissions. Return whether the sender has a block that is worth it."""
+        """Match the order's queued submissions. False: the sender has no block yet, or too many wait."""
         names = {one.value for one in self._links}
         own = self._find_queued(self._submission.sender, names) if names else []
+        if len(own) > _QUEUED_MAX:
+            return False
         sides = [one for one in self._iter_sides() if one.role is self._role]
-        if not (own or sides) or len(own) > _QUEUED_MAX:
+        if not (own or sides):
             return False
 
         # Changes and responses cite an allocation, and need not repeat its order.
@@ -124,6 +127,8 @@ class OrderBlocks:
         names.update(one.source.reference for side in sides for one in side.statements)
         parties = (self._first.broker.lei or "", self._first.investor.lei or "")
         queued = [one for lei in parties for one in self._find_queued(lei, names)]
+        if len(queued) > _QUEUED_MAX:
+            return False
         if len({one.sender for one in queued}) > 1:
             rows = outbox_table.find_rows_of_sources(self._connection, [one.source for one in queued])
             queued.sort(key=lambda one: rows.get(one.source, 0))
@@ -131,8 +136,10 @@ class OrderBlocks:
         return True
 
     def _find_queued(self, sender: str, names: set[str]) -> list[Submission]:
+        """List a firm's queued submissions with some names, oldest first; at most one over the limit."""
         found = find_pending(self._connection, sender, *names)
-        return [one for one in found if has_same_parties(self._first, one.messages[0])][::-1]
+        between = (one for one in found if has_same_parties(self._first, one.messages[0]))
+        return [*islice(between, _QUEUED_MAX + 1)][::-1]
 
     def _match(self, network: NetworkState, parties: tuple[str, str], queued: Sequence[Submission]) -> None:
         version, now = network.contracts.latest_name, network.now
@@ -158,7 +165,7 @@ class OrderBlocks:
         names = dict.fromkeys(half_of(card) for one in indexes for card in one.cards[-_SIDES_MAX:])
         return (one for name in names if isinstance(one := self._read(half_key(name)), Half))
 
-    def _iter_blocks(self, half: Half) -> Iterator[Block]:
+    def _iter_blocks(self, half: Half) -> Iterator[OrderBlock]:
         """Yield a block for each client message of a side. One may have made several statements."""
         by_message = dict[str, list[Statement]]()
         for statement in half.statements:
@@ -172,11 +179,11 @@ class OrderBlocks:
                 yield _build_block(first.source, first.terms, figures, funds, links)._replace(half=half)
 
     @cached_property
-    def _blocks(self) -> list[Block]:
+    def _blocks(self) -> list[OrderBlock]:
         return [one for half in self._iter_sides() for one in self._iter_blocks(half)]
 
     @cached_property
-    def own(self) -> list[Block]:
+    def own(self) -> list[OrderBlock]:
         """The sender's blocks in force."""
         return [one for one in self._blocks if one.source.author is self._role]
 
@@ -184,7 +191,7 @@ class OrderBlocks:
         """Return whether the sender has used a reference with this counterparty."""
         return self._read(messages_key(pair_key(self._first), self._role, reference)) is not None
 
-    def is_mismatched(self, block: Block) -> bool:
+    def is_mismatched(self, block: OrderBlock) -> bool:
         """Return whether an own block is open, and its answer is `mismatched`."""
         assert block.half is not None, "an own block is submitted"
         if block.half.agreed:
@@ -196,7 +203,7 @@ class OrderBlocks:
             return False
         return status_of(result, self._role, list(result.funds), whole=True) is AnswerStatus.MISMATCHED
 
-    def was_mismatched_with(self, block: Block, theirs: Block) -> bool:
+    def was_mismatched_with(self, block: OrderBlock, theirs: OrderBlock) -> bool:
         """Return whether a result has ever reported a mismatch between two blocks."""
         trades = [one.half.id for one in (block, theirs) if one.half]  # a trade has its earlier side's id
         texts = (text for one in trades for text in iter_results(self._connection, one, unreleased=True))
@@ -206,12 +213,12 @@ class OrderBlocks:
             for one in (*self._results, *map(Result.model_validate_json, texts))
         )
 
-    def find_counterpart(self, block: Block) -> Block | None:
+    def find_counterpart(self, block: OrderBlock) -> OrderBlock | None:
         """Return the counterparty's latest block in an own block's trade."""
         other = self._read(half_key(block.half.other)) if block.half and block.half.other else None
         return [None, *self._iter_blocks(other)][-1] if isinstance(other, Half) else None
 
-    def find_unpaired(self) -> Block | None:
+    def find_unpaired(self) -> OrderBlock | None:
         """Find a block of the counterparty that equals the new one, and is in no trade with the sender's."""
         new = self._new
         for one in self._blocks:
@@ -233,7 +240,7 @@ class OrderBlocks:
         funds, blocks, executed = dict.fromkeys(Role, Decimal()), dict.fromkeys(Role, Decimal()), Decimal()
         for one in filter(is_live, (*deal.lines[Role.BROKER], *deal.lines[Role.INVESTOR], *deal.reports)):
             stated, subject, author = one.statement, one.statement.subject, one.entry.author
-            is_of_deal = Deal(subject.side, subject.security, subject.trade_date) == self._new.deal
+            is_of_deal = DealKey(subject.side, subject.security, subject.trade_date) == self._new.deal
             if not is_of_deal or names.isdisjoint((*stated.orders, *stated.cites, *stated.references)):
                 continue
             if stated.is_execution:
@@ -253,14 +260,14 @@ def _build_block(
     figures: tuple[Decimal, Decimal],
     funds: frozenset[str],
     links: Sequence[Link],
-) -> Block:
+) -> OrderBlock:
     common = frozenset(one.value for one in links if one.kind is LinkKind.COMMON)
     is_execution = not funds and any(one.kind is LinkKind.EXECUTION for one in links)
-    return Block(source, _read_deal(terms), *figures, funds, common, is_execution)
+    return OrderBlock(source, _read_deal(terms), *figures, funds, common, is_execution)
 
 
-def _read_deal(terms: Terms) -> Deal:
-    return Deal(terms.side, journal.name_security(terms), terms.trade_date)
+def _read_deal(terms: Terms) -> DealKey:
+    return DealKey(terms.side, journal.name_security(terms), terms.trade_date)
 
 
 def _get_role(submission: Submission) -> Role:

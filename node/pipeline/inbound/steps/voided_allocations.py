@@ -29,7 +29,7 @@ from node.pipeline.clients.direct_replies import DirectReply, build_status_answe
 from node.pipeline.history.by_reference import find_pending_submissions, find_submissions
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
-from node.pipeline.inbound.steps.order_blocks import Block, OrderBlocks, read_block, read_order_blocks
+from node.pipeline.inbound.steps.order_blocks import OrderBlock, OrderBlocks, read_block, read_order_blocks
 from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext, RewriteResult
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 
@@ -86,7 +86,7 @@ def _is_voidable(client: Client, mapping: str) -> bool:
     return any(place in rule.at and rule.written_as.get(AnswerStatus.MISMATCHED) == code for rule in rules)
 
 
-def _judge(sent: RewriteContext, order: OrderBlocks, old: Block, new: Block) -> _Relation:
+def _judge(sent: RewriteContext, order: OrderBlocks, old: OrderBlock, new: OrderBlock) -> _Relation:
     """Decide whether a new allocation takes the place of an earlier one of the same firm and order."""
     # The sender has numbered them as two blocks. The matching never pairs one with the other's counterpart.
     if old.common and new.common and old.common.isdisjoint(new.common):
@@ -120,23 +120,23 @@ def _judge(sent: RewriteContext, order: OrderBlocks, old: Block, new: Block) -> 
     return _Relation.SEPARATE if _is_further_block(old, new, theirs) else _Relation.SUCCESSOR
 
 
-def _was_voidable(sent: RewriteContext, old: Block) -> bool:
+def _was_voidable(sent: RewriteContext, old: OrderBlock) -> bool:
     """Return whether a message was read by such a mapping. That of another provider is taken to be."""
     senders = find_senders(sent.connection, old.source.raw).values()
     return not senders or any(_is_voidable(sent.client, mapping) for mapping, _ in senders)
 
 
-def _is_other_days_trade(old: Block, new: Block) -> bool:
+def _is_other_days_trade(old: OrderBlock, new: OrderBlock) -> bool:
     """Return whether two blocks differ in their trade date, and in something else."""
     one, other = ((each.deal.side, each.deal.security, each.quantity, each.price) for each in (old, new))
     return old.deal.trade_date != new.deal.trade_date and one != other
 
 
-def _has_other_funds(old: Block, new: Block) -> bool:
+def _has_other_funds(old: OrderBlock, new: OrderBlock) -> bool:
     return bool(old.funds and new.funds) and old.funds.isdisjoint(new.funds)
 
 
-def _judge_after_match(order: OrderBlocks, old: Block, new: Block) -> _Relation:
+def _judge_after_match(order: OrderBlocks, old: OrderBlock, new: OrderBlock) -> _Relation:
     """Judge an earlier allocation that is not mismatched now.
 
     The counterparty may have sent the old figures as a new trade, and left its own first ones in force. An
@@ -150,7 +150,7 @@ def _judge_after_match(order: OrderBlocks, old: Block, new: Block) -> _Relation:
     return _Relation.SEPARATE if _has_other_funds(old, new) else _Relation.UNCLEAR
 
 
-def _judge_other_deal(old: Block, new: Block, theirs: Block | None) -> _Relation:
+def _judge_other_deal(old: OrderBlock, new: OrderBlock, theirs: OrderBlock | None) -> _Relation:
     """Judge an allocation with another security, side or trade date."""
     # The counterparty has not asked for this change.
     if theirs is None or theirs.deal != new.deal:
@@ -164,7 +164,7 @@ def _judge_other_deal(old: Block, new: Block, theirs: Block | None) -> _Relation
     return _Relation.UNCLEAR
 
 
-def _judge_other_funds(old: Block, new: Block, theirs: Block | None) -> _Relation:
+def _judge_other_funds(old: OrderBlock, new: OrderBlock, theirs: OrderBlock | None) -> _Relation:
     """Judge an allocation that has none of the earlier one's funds."""
     # The counterparty's funds show which of the two it has booked. The other stays open.
     if theirs is not None and theirs.funds:
@@ -175,7 +175,7 @@ def _judge_other_funds(old: Block, new: Block, theirs: Block | None) -> _Relatio
     return _Relation.UNCLEAR if is_same_block else _Relation.SEPARATE
 
 
-def _is_further_block(old: Block, new: Block, theirs: Block | None) -> bool:
+def _is_further_block(old: OrderBlock, new: OrderBlock, theirs: OrderBlock | None) -> bool:
     """Return whether a new quantity comes with a change that the mismatch gives no reason for."""
     known = (old,) if theirs is None else (old, theirs)
     if any(new.quantity == one.quantity for one in known):

@@ -51,10 +51,10 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
 
     monkeypatch.setattr(MessageProcessor, "process_batch", kept)
     async with running(scene):
-        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp1.arrives("broker", report("B-1", order="MANUAL"))
         await scene.settled()
         has_room[0] = False
-        await scene.sp1.arrives("broker", report("B-2"))
+        await scene.sp1.arrives("broker", report("B-2", order="MANUAL"))
         await scene.settled()
         assert plain == [True, True]
         assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%has no capacity now%'") == [
