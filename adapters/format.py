@@ -234,6 +234,7 @@ class FormatSettings(BaseModel):
     - marks_replacements: a replacement says that it is one, and does not merely cite an earlier message.
     - names_blocks_alike: both sides use the same reference for a block, whoever assigned it.
     - reads_postings: `read_statement` gives the lines of a custodian's statement of settled transactions.
+    - reports_executions: a cumulative mapping's messages are FIX execution reports.
     - says_less: it cannot carry everything in answers and copies; traces show what was lost.
     - transport_fields: a tree of the fields in which a resend may differ; None marks a whole field.
     - unmapped: the one message type of a format that is canonical already and needs no mappings.
@@ -252,6 +253,7 @@ class FormatSettings(BaseModel):
     marks_replacements: ClassVar[bool] = True
     names_blocks_alike: ClassVar[bool] = False
     reads_postings: ClassVar[bool] = False
+    reports_executions: ClassVar[bool] = False
     says_less: ClassVar[bool] = False
     transport_fields: ClassVar[Mapping[str, Any]] = {}
     unmapped: ClassVar[str] = ""

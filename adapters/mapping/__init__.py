@@ -31,6 +31,7 @@ Reading by the standard, whichever mapping has read the trade:
     settlement_annotations               the entry point for chains and conditions
     settlement_parties, stated_chain,    list the parties, build each side's chain, and read the conditions
     stated_conditions
+    execution_reports                    what an execution report says of its order and its fills
     carried_fields, capacities           the carried fields, and the broker's capacity
 
 Rejecting what would be lost or misread:

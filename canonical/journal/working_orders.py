@@ -6,6 +6,7 @@ the same. Only an order with such a change has totals in the journal, so missing
 
 from collections.abc import Iterator, Sequence
 from decimal import localcontext
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from canonical.journal.deal import Deal, Trade
@@ -33,7 +34,11 @@ def find_uncovered(entries: Sequence[Entry], deal: Deal, trade: Trade) -> Iterat
     for history in by_order.values():
         changes = [(entry, total) for entry, total in history if total.changes is not None]
         totals = [total for _, total in history]
-        trades = [other for other in deal.trades.values() if _is_booked_of(deal, other, totals)]
+        trades = [
+            other
+            for other in deal.trades.values()
+            if _is_booked_of(deal, other, totals) and not _is_reported(deal, other, history[0][0])
+        ]
         if not changes or trade not in trades:
             continue
         by, change = changes[-1]
@@ -98,13 +103,28 @@ def _is_booked_of(deal: Deal, trade: Trade, totals: Sequence[OrderTotal]) -> boo
     if not trade.is_agreed or trade.revisions[-1].subject.side is not totals[0].side:
         return False
     # The other orders of a block may have supplied its shares.
+    orders = {name for one in totals for name in one.orders}
     if trade.orders:
-        return trade.orders <= {name for one in totals for name in one.orders}
-    # Without order numbers, it must be all that was executed before a bust, and have no report of its own.
-    quantity = total_trade(trade).quantity
-    if any(one.ended_by is None and one.line.quantity == quantity for one in deal.reports):
+        return trade.orders <= orders
+    # Without order numbers, it must be all that was executed before a change, and no other order's report.
+    booked = total_trade(trade)
+    others = (one for one in deal.reports if orders.isdisjoint(one.statement.orders))
+    if any(one.ended_by is None and one.line.quantity == booked.quantity for one in others):
         return False
-    return any(one.busted and one.quantity + one.busted == quantity for one in totals)
+    changed = [_as_line(one, booked) for one, later in pairwise(totals) if later.changes is not None]
+    if any(one.quantity == booked.quantity and _has_price(one, booked) for one in changed):
+        return True
+    return any(one.busted and one.quantity + one.busted == booked.quantity for one in totals)
+
+
+def _is_reported(deal: Deal, trade: Trade, first: Entry) -> bool:
+    """Return whether a trade has rested on a report since before an order's first total.
+
+    That report is then changed or objected to itself, or is that of another part of the client's order.
+    """
+    own = (one for one in deal.reports if one.trade is trade and one.statement.is_execution)
+    earlier = [one.line for one in own if one.ended_by is None and one.entry.position < first.position]
+    return any(one.quantity == total_trade(trade).quantity for one in earlier)
 
 
 def _find_last_total(deal: Deal, history: Sequence[tuple[Entry, OrderTotal]], booked: Line) -> Line:

@@ -7,6 +7,7 @@ publishing      turns the outbox into ledger blocks and publishes them
 trade_notes     notes, assignments and user actions on trades, as ledger entries
 funds           funds that firms manage themselves: private records, lookup and sharing
 terms           resolves, completes and checks the terms of a mapped trade
+executions      the book of execution reports: which order and day each one is about
 writers         completes and checks instructions, answers and copies
 tables          reads tables of trades in a firm's own layout
 clients         a client's settings, mappings and rights; parses its messages

@@ -59,6 +59,7 @@ class FixSettings(FormatSettings):
     states_code_sources: ClassVar[bool] = True
     last_refusal: ClassVar[str] = "reject"
     objects: ClassVar[bool] = True
+    reports_executions: ClassVar[bool] = True
     transport_fields: ClassVar[Mapping[str, Any]] = dict.fromkeys(
         ("9", "10", "34", "43", "52", "97", "122", "369")
     )

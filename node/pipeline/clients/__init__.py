@@ -14,7 +14,7 @@ Reading a message:
     network_reports                   authenticates files from SWIFT Alliance, and picks out the network's
                                       reports
     message_parser                    bytes to messages
-    statement_lines, open_orders      the lines of a custodian's statement; the reports of an unfinished order
+    statement_lines, open_orders      the lines of a custodian's statement; the report of an unfinished order
     control_values                    stated values without a canonical field, which are compared later
     fingerprints                      identify a message as it was sent, to recognise its resend
     unapplied_messages                what a firm has sent that the matching has not seen, and the wait for it

@@ -9,9 +9,11 @@ from adapters.format import NativeMessage
 from adapters.mapping.capacities import read_capacities
 from adapters.mapping.carried_fields import read_carried_fields
 from adapters.mapping.custodian import read_custodian
+from adapters.mapping.execution_reports import ReportKind, read_report, restate_as_ended
 from adapters.mapping.mapping import MappingResult
 from adapters.mapping.material_fields import WITH_TRADE
 from adapters.mapping.multipart import own_reference
+from adapters.mapping.order_formats import list_fix_formats
 from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.security_codes import OWN_CODE
@@ -27,6 +29,7 @@ from canonical.settlement.participants import is_among
 from canonical.settlement.quantity_type import KindStatement
 from canonical.settlement.reconciliation import ConfirmedDetails
 from canonical.submission import Submission
+from canonical.trade import OrderFormat
 from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
 from node.consortium.network.network_file import Institution
 from node.consortium.network_state.rules_history import RulesHistory
@@ -50,7 +53,7 @@ from node.pipeline.clients.network_reports import (
     parse_report,
     reject_unauthentic,
 )
-from node.pipeline.clients.open_orders import OpenOrder, read_open_order
+from node.pipeline.clients.open_orders import OpenOrder
 from node.pipeline.clients.orders import reject_order
 from node.pipeline.clients.own_parties import check_own_parties
 from node.pipeline.clients.rejected_outlines import outline_valid
@@ -59,6 +62,7 @@ from node.pipeline.clients.statement_lines import StatementItem, echo_answer, pa
 from node.pipeline.clients.stored_upload import digest_upload_source
 from node.pipeline.clients.table_client import LeftOutRows, TableClient, digest_source, select_continued
 from node.pipeline.clients.trust_bank import apply_sender_role
+from node.pipeline.executions.reader import echo_execution, read_execution
 from node.pipeline.history.trade_outline import echo_outlines
 from node.pipeline.publishing.outbox import serialize_submission
 from node.pipeline.tables.answered_file import read_answers
@@ -252,10 +256,36 @@ class MessageParser:
         yield
         checked = CheckedMessage(mapped, *self._in_ledger_words(client, name, restated, given, mapped))
         yield
+        if client.format.reports_executions and client.is_cumulative(name):
+            return self._read_report(client, name, decoded, source, checked)
         found = list(self.build_item(client, name, parts, source, checked))
         if client.cites_own_message(name, decoded) and any(isinstance(item, DirectReply) for item in found):
             return [UnresolvedMessage(name, decoded, source)]
-        return found or [*read_open_order(client, name, decoded, source)]
+        return found
+
+    def _read_report(
+        self, client: Client, name: str, decoded: NativeMessage, source: str, checked: CheckedMessage
+    ) -> list[Item]:
+        """Read an execution report into its item, and into its record for the book of executions."""
+        report, ended = read_report(decoded.fields), checked
+        stated = list_fix_formats(decoded.fields, client.mapping(name).ignores)
+        formats = tuple(one for one in stated if one is not OrderFormat.PRINCIPAL)  # that is only one fill's
+        is_silent = not (checked.messages or checked.problems)
+        if is_silent and report.kind is ReportKind.STATUS and not (formats or report.client_orders[1:]):
+            return list(self.build_item(client, name, (decoded,), source, checked))
+        if is_silent or checked.problems:
+            ended = self.check(client, name, (restate_as_ended(decoded, report),), source)
+            # A mapping passes over a change of a working order, and cannot tell a day's total from CumQty.
+            lacks_day = report.is_multi_day and not (report.day_total and report.day_total.quantity)
+            if report.kind not in (ReportKind.FILL, ReportKind.STATUS) and (is_silent or lacks_day):
+                checked = ended
+        valid = None if ended.problems else next(iter(ended.messages), None)
+        execution = read_execution(self._directory, client.institution.lei, report, ended.mapped, valid)
+        execution = execution._replace(
+            formats=formats, is_marked=client.format.read_sending(decoded).is_marked
+        )
+        found = list(self.build_item(client, name, (decoded,), source, checked, echo_execution(execution)))
+        return found or [OpenOrder(name, source, execution)]
 
     def read(
         self, client: Client, name: str, parts: Sequence[NativeMessage], source: str, counterparty: str | None
@@ -265,10 +295,19 @@ class MessageParser:
         yield from self.build_item(client, name, parts, source, checked)
 
     def build_item(
-        self, client: Client, name: str, parts: Sequence[NativeMessage], source: str, checked: CheckedMessage
+        self,
+        client: Client,
+        name: str,
+        parts: Sequence[NativeMessage],
+        source: str,
+        checked: CheckedMessage,
+        noted: Mapping[str, str] | None = None,
     ) -> Iterator[Item]:
-        """Yield the submission or rejection for a message that `check` has validated; none if empty."""
-        mapped, echo = checked.mapped, client.echo(name, *parts)
+        """Yield the submission or rejection for a message that `check` has validated; none if empty.
+
+        noted: further fields for its echo.
+        """
+        mapped, echo = checked.mapped, {**client.echo(name, *parts), **(noted or {})}
         mapping = find_mapping(client, name)
         if checked.problems or not checked.messages:
             declared = read_declared(mapping, parts[0]) if mapping else ()

@@ -6,7 +6,7 @@ date is accepted only if it is the same in the region of the trade's currency.
 The US night session opens at 20:00 on Sunday to Thursday, and its trades count for the next trading day. A
 time does not tell such a trade from a late print of the evening, and the settlement calendar does not say
 which day trades next. So the sender is asked. The time of a correction or of a "done for day" report says
-nothing about the session. It gets its calendar date, which node.pipeline.inbound.steps.late_reports compares
+nothing about the session. It gets its calendar date, which node.pipeline.executions.placement compares
 with that of the order's fills.
 """
 

@@ -24,6 +24,7 @@ PACKAGES = {
         "trade_notes",
         "funds",
         "terms",
+        "executions",
         "writers",
         "tables",
         "clients",

@@ -4,9 +4,10 @@ import sqlite3
 
 from canonical.message import Role
 from node.pipeline.clients.client import Client
+from node.pipeline.executions.notices import find_notice
+from node.pipeline.executions.records import Order
 from node.pipeline.history.delayed_corrections import iter_corrected_sides
 from node.pipeline.history.waiting_messages import CorrectedTrade, WaitingMessage
-from node.pipeline.inbound.steps.cumulative_reports import find_order_notice
 from node.pipeline.inbound.unknown_codes.supersession import resolve_for
 
 
@@ -30,8 +31,8 @@ def find_corrected_trade(
 def _name_original(connection: sqlite3.Connection, client: Client, one: WaitingMessage) -> str:
     outline = one.outline
     if outline.order and outline.counterparty:  # it changes its order's notice, whatever it names
-        parties, order = (one.institution, outline.counterparty), outline.order.partition("=")[2]
-        notice = find_order_notice(connection, parties, order, outline.trade_date)
+        order = Order(one.institution, outline.counterparty, numbers=(outline.order.partition("=")[2],))
+        notice = find_notice(connection, order, outline.trade_date)
         return notice.reference if notice is not None else ""
     if one.original or outline.target:
         return one.original

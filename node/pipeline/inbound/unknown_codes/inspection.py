@@ -20,13 +20,14 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT, fingerprint
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.clients.native_fields import text_at
+from node.pipeline.executions.reader import load_execution
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_sides_by_reference, load_side
 from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, list_named
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
-from node.pipeline.inbound.steps.cumulative_reports import find_unknown_security, read_stated_day
+from node.pipeline.inbound.steps.execution_reports import find_unknown_security
 from node.pipeline.tables.keyed_rows import list_unnumbered_keys
 from node.pipeline.terms.code_lookup import try_validate
 
@@ -193,7 +194,7 @@ class MessageInspector:
         order = order if order and client.is_cumulative(item.name) else ""
         day = outline.trade_date
         if order and outline.is_cancellation and not isinstance(item, UnresolvedMessage):
-            day = read_stated_day(item.echo)  # a bust has no terms
+            day = bust.stated_day if (bust := load_execution(item.echo)) else None  # it has no terms
         outline = outline.model_copy(update={"content": content, "order": order, "trade_date": day})
         if other is not None and (answers := documents[0].get("answers")):
             outline = _with_answered_trade(connection, client, outline, str(answers))

@@ -111,7 +111,7 @@ async def test_a_bust_ends_one_waiting_report_at_most(tmp_path, monkeypatch, bus
         assert sorted(set(re.findall(r'"trade_date":"([\d-]+)"', waiting))) == days
 
 
-@pytest.mark.parametrize("change", [f"{BUST}|11=", f"{CORRECT}|6=990|11=", f"{CORRECT}|6=x"])
+@pytest.mark.parametrize("change", [f"{BUST}|11=", f"{CORRECT}|6=990|11=", f"{CORRECT}|6=x|11="])
 async def test_a_change_that_fits_two_days_is_rejected_and_holds_both(tmp_path, change):
     async with open_desks(tmp_path) as desks:
         for parts in ((THURSDAY,), (FRIDAY, "37=B1"), (FRIDAY, "37=B1|75=", change)):
@@ -173,20 +173,19 @@ async def test_a_rejected_change_holds_only_its_own_trade(tmp_path, faulty, day,
         assert list_instructed(desks) == [other]
 
 
-LATER = {  # a multi-day order's report after Thursday, whether it is rejected, and the instructions
-    "a bust of the whole day": ((THURSDAY, "19=E1|150=H|39=3|151=4000|14=1000|425=0|426=0"), True, []),
-    "a bust of a part": ((THURSDAY, "19=E1|150=H|39=3|151=3600|14=1400|425=400|426=1000"), False, []),
-    "a bust of Friday's only fill": ((FRIDAY, "19=E9|150=H|39=3|151=3300|14=1700|425=0"), True, [700]),
-    "the order's end on Friday": ((FRIDAY, "150=4|39=4|14=1700|425=0|426=0"), False, [700]),
+LATER = {  # a multi-day order's report after Thursday, and the instructions
+    "a bust of the whole day": ((THURSDAY, "19=E1|150=H|39=3|151=4000|14=1000|425=0|426=0"), []),
+    "a bust of a part": ((THURSDAY, "19=E1|150=H|39=3|151=3600|14=1400|425=400|426=1000"), []),
+    "a bust of Friday's only fill": ((FRIDAY, "19=E9|150=H|39=3|151=3300|14=1700|425=0"), [700]),
+    "the order's end on Friday": ((FRIDAY, "150=4|39=4|14=1700|425=0|426=0"), [700]),
 }
 
 
 @pytest.mark.parametrize("name", LATER)
 async def test_a_multi_day_orders_bust_stops_only_its_own_day(tmp_path, name):
-    later, is_rejected, instructed = LATER[name]
+    later, instructed = LATER[name]
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", report(THURSDAY, "150=3|39=3|151=3300|59=1|14=1700|425=700|426=1000"))
         await desks.send(BROKER, "8", report(*later, "37=B1|11=O1|17=E2|59=1"))
         await book(desks, "O1")
-        assert ["425: must be more than zero" in one for one in list_rejected(desks)] == [True] * is_rejected
-        assert list_instructed(desks) == instructed
+        assert (list_rejected(desks), list_instructed(desks)) == ([], instructed)

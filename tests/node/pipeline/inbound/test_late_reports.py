@@ -39,11 +39,14 @@ def count_instructions(desks: Desks) -> int:
 
 
 ORDERS = {  # an order's reports, and what the rejection of the last one says, if it is rejected
-    "a night fill is corrected": ([(FILL, NIGHT, FRIDAY), (FIX, LATE)], OF_FRIDAY),
+    "a night fill is corrected": ([(FILL, NIGHT, FRIDAY), (FIX, LATE)], ""),
     "it is corrected with its date": ([(FILL, NIGHT, FRIDAY), (FIX, LATE, FRIDAY)], ""),
     "it is corrected on its own day": ([(FILL, NIGHT, FRIDAY), (FIX, NEXT)], ""),
-    "an earlier fill of it is corrected": ([(FILL, NIGHT, FRIDAY), (FIX, LATE, "19=E0")], OF_FRIDAY),
-    "it is done for the day": ([(FILL, NIGHT, FRIDAY), (DONE, LATE)], OF_FRIDAY),
+    "an earlier fill of it is corrected": (
+        [(FILL, NIGHT, FRIDAY), (FIX, LATE, "19=E0")],
+        "trade of 2026-11-20",
+    ),
+    "it is done for the day": ([(FILL, NIGHT, FRIDAY), (DONE, LATE)], ""),
     "a partial night fill is done": ([(PART, NIGHT, FRIDAY), (DONE, LATE)], OF_FRIDAY),
     "an undated night fill is corrected": ([(FILL, NIGHT), (FIX, LATE)], OPEN),
     "an undated night fill is done": ([(FILL, NIGHT), (DONE, LATE)], OPEN),
@@ -59,7 +62,10 @@ ORDERS = {  # an order's reports, and what the rejection of the last one says, i
     "it has another fill on that day": ([(PART, DAY), (PART, NEXT, "17=E2"), (DONE, NEXT)], ""),
     "the next day's fill overtakes the report": ([(PART, NEXT), (DONE, DAY)], ""),
     "the next day's notice overtakes it": ([(FILL, NEXT), (DONE, DAY)], ""),
-    "the first of two days is corrected": ([(FILL, DAY), (FILL, NEXT, "17=E2"), (FIX, NEXT)], OF_THURSDAY),
+    "the first of two days is corrected": (
+        [(FILL, DAY), (FILL, NEXT, "17=E2"), (FIX, NEXT)],
+        "2026-11-19, 2026-11-20",
+    ),
 }
 
 
@@ -70,7 +76,7 @@ async def test_a_report_is_asked_for_its_date_unless_its_fills_have_the_same(tmp
         for parts in reports:
             await desks.send(BROKER, "8", report(APPLE, *parts))
         found = list_rejections(desks)
-        assert [reason in one and "75" in one.split("\x0158=")[1] for one in found] == [True] * bool(reason)
+        assert [reason in one.split("\x0158=")[1] for one in found] == [True] * bool(reason)
 
 
 async def test_the_rejection_of_a_night_fill_quotes_its_time_as_sent(tmp_path: Path):
@@ -89,7 +95,7 @@ async def test_the_rejection_of_a_night_fill_quotes_its_time_as_sent(tmp_path: P
     ],
 )
 @pytest.mark.parametrize("moment", ["20261119-12:00:00", "20261124-00:10:00"])
-async def test_a_rejected_correction_holds_the_trade_of_its_fill(tmp_path: Path, fill, late, is_held, moment):
+async def test_an_undated_correction_stops_the_trade_of_its_fill(tmp_path: Path, fill, late, is_held, moment):
     booked = replace(BLOCK, funds={FUND: 700}, price=1000, buys=True)
     assert booked.trade_date == date(2026, 11, 20)
     async with open_desks(tmp_path) as desks:
@@ -98,18 +104,18 @@ async def test_a_rejected_correction_holds_the_trade_of_its_fill(tmp_path: Path,
         await desks.send(BROKER, "8", report(late, f"60={moment}"))
         await desks.state(INVESTOR, "J", "J", block=booked, order=BLOCK.order)
         assert count_instructions(desks) == (0 if is_held else 2)
-        assert len(list_rejections(desks)) == (is_held or moment > "20261120")
+        assert len(list_rejections(desks)) == (not is_held and moment > "20261120")
 
 
 async def test_the_hold_ends_when_the_report_comes_again_with_its_date(tmp_path: Path):
     booked = replace(BLOCK, funds={FUND: 700}, price=1000, buys=True)
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", report(FILL, FRIDAY, NIGHT, "14=750"))
-        await desks.send(BROKER, "8", report(FIX, "14=700", "60=20261124-00:10:00"))
+        await desks.send(BROKER, "8", report(FIX, "19=E0|14=700", "60=20261124-00:10:00"))
         await desks.state(BROKER, "AK", "C", block=booked, fund=FUND, order=BLOCK.order, allocation="J")
         await desks.state(INVESTOR, "J", "J", block=booked, order=BLOCK.order)
         assert count_instructions(desks) == 0
-        await desks.send(BROKER, "8", report(FIX, "14=700", "60=20261124-00:10:00", FRIDAY))
+        await desks.send(BROKER, "8", report(FIX, "19=E0|14=700", "60=20261124-00:10:00", FRIDAY))
         assert count_instructions(desks) == 2
 
 

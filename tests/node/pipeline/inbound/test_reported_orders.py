@@ -201,12 +201,14 @@ async def test_fills_that_are_busted_in_a_burst_cancel_the_instructions(tmp_path
 
 @pytest.mark.parametrize("is_on_ledger", [True, False])
 @pytest.mark.parametrize("state", ["150=H|39=0|14=0|6=0", "150=G|39=1|14=1000000|6=98"])
-async def test_a_change_of_a_working_order_is_rejected_once_it_is_confirmed(tmp_path, state, is_on_ledger):
+async def test_a_change_of_a_working_order_is_rejected_if_a_block_has_other_orders(
+    tmp_path, state, is_on_ledger
+):
     firms = Firms(tmp_path)
     broker = firms.scene.sp1
     async with running(firms.scene):
         await firms.send(broker, "8", f"37=Ba|11=a|17=E1|19=E0|151=500|{state}")
-        block = firms.describe_block(BOTH, "99", ["a"])
+        block = firms.describe_block(BOTH, "99", ["a", "b"])
         await firms.send(broker, "AS", f"755=S|71=0|794=3|87=0|857=1|{block}")
         if is_on_ledger:
             await firms.scene.settled()
@@ -385,12 +387,12 @@ async def test_open_reports_follow_the_vote_for_version_7(tmp_path):
 @pytest.mark.parametrize(
     ("report", "rejection"),
     [
-        ("150=G|39=2|19=Ea|151=0|14=1000|6=98", "was reported for 2026-11-20"),
-        ("150=G|39=1|19=Ea|151=100|14=900|6=99", "was reported for 2026-11-20"),
+        ("150=G|39=2|19=Ea|151=0|14=1000|6=98", ""),
+        ("150=G|39=1|19=Ea|151=100|14=900|6=99", ""),
         ("150=3|39=3|151=0|14=1000|6=99", "was reported for 2026-11-20"),
         ("150=G|39=2|19=Ea|151=0|14=1000|6=98|75=20261120", ""),
         ("150=3|39=3|151=0|14=1000|6=99|75=20261124", ""),
-        ("150=G|39=1|19=E9|151=100|14=900|6=99", "may belong to your Ea of 2026-11-20"),
+        ("150=G|39=1|19=E9|151=100|14=900|6=99", "may belong to your trade of 2026-11-20"),
         ("150=3|39=3|151=0|14=500|6=99", ""),
         ("150=F|39=2|151=0|14=1000|6=99", ""),
     ],

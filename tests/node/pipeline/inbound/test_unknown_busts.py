@@ -81,8 +81,8 @@ async def test_it_needs_no_code_to_cancel_an_accepted_report(tmp_path):
 async def test_it_does_not_wait_if_its_order_is_confirmed(tmp_path):
     async with open_desks(tmp_path) as desks:
         await book(desks, isin=BLOCK.isin)
-        answers = await desks.send(BROKER, "8", VOID)
-        assert "cancel or replace the affected confirmations" in answers["broker-desk-fix"]
+        await desks.send(BROKER, "8", VOID)
+        assert list_causes(desks) == ["report_changed"] * 2
 
 
 async def test_its_rejection_holds_no_other_order_with_that_execid(tmp_path):

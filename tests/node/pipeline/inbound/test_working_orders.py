@@ -40,7 +40,10 @@ AFTER_A_CORRECTION = {  # the reports after one that gives the 700 another price
     ),
     "the correction of a further fill": ([TWICE, report("G2", 700, 1400, "150=G|19=E2", price=1015)], True),
     "a correction to a third price": ([TWICE, report("G2", 700, 1400, "150=G|19=E1", price=1025)], True),
-    "a correction to the booked price": ([TWICE, report("G2", 700, 1400, "150=G|19=E1", price=1015)], False),
+    "a correction to the booked price": (
+        [TWICE, report("G2", 700, 1400, "150=G|19=E1|31=1000", price=1015)],
+        False,
+    ),
     "the bust of the corrected fill": (
         [report("E2", 800, 1500, price=1020), bust("E1", 700, 800, price=1029)],
         False,
@@ -106,12 +109,12 @@ async def test_the_final_report_releases_such_a_trade_only_at_its_price(
     ("done", "price", "is_covered"),
     [(900, 1010, True), (700, 1000, True), (700, 1010, False), (500, 1000, False)],
 )
-async def test_only_a_bust_that_leaves_a_booking_uncovered_is_rejected(
+async def test_only_a_bust_that_leaves_a_booking_uncovered_gives_both_firms_an_item(
     tmp_path: Path, done: int, price: int, *, is_covered: bool
 ):
     async with open_desks(tmp_path) as desks:
         await book(desks)
         answers = await desks.send(BROKER, "8", bust("E2", 200, done, price=price))
-        assert ("replace the affected confirmations (C)" not in "".join(answers.values())) is is_covered
+        assert "broker-desk-fix" not in answers
         assert list_causes(desks) == ["report_changed"] * 2 * (not is_covered)
         assert desks.node.rows("SELECT COUNT(*) FROM clearance") == [(1,)]
