@@ -56,6 +56,7 @@ READERS = {
     "node/core/store/raw_table.py": "the same",
     "node/core/store/attempt_table.py": "the same",
     "node/core/store/shared_ids.py": "finds the relationship that uses an id",
+    "node/core/store/reference_uses.py": "leaves out the uses that the matching has rejected",
     "node/pipeline/history/message_state.py": "the same",
     "node/pipeline/history/pending_submissions.py": "joins the outbox with its own index of references",
     "node/operations/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",

@@ -15,6 +15,7 @@ The writes and queries of each table, in the order of a message:
     outbox_table                            entries that wait for the ledger; `publishing.outbox` writes them
     archive_table, decrypted_table          the ledger's blocks; the decrypted submissions
     outcome_table, decided_table            the matching's outcomes, and how final they are
+    reference_uses                          each use of a reference that recurs
     shared_ids                              sides that are stored under a qualified id
     journal_table, journal_rows             the journal of each deal
     instruction_table                       settlement instructions

@@ -10,6 +10,8 @@ from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 PARTS_MAX = 1_000
+_HELD = """SELECT mapping, key, number, total, raw, item, reference, digest
+    FROM part JOIN raw ON raw.id = part.raw WHERE part.client = ?"""
 RESENT = "resent\n"  # begins the key under which resent parts are held
 
 PartGroup = tuple[str, str, str]
@@ -71,12 +73,27 @@ def awaits_head(connection: sqlite3.Connection, group: PartGroup) -> bool:
 
 def list_held(connection: sqlite3.Connection, group: PartGroup, number: int | None = None) -> list[HeldPart]:
     """Return the stored parts of a message, head first; only part `number` if that is given."""
-    query = (
-        "SELECT number, total, raw, item, reference, digest FROM part JOIN raw ON raw.id = part.raw"
-        " WHERE part.client = ? AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
-    )
+    query = f"{_HELD} AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
     span = (0, PARTS_MAX) if number is None else (number, number)
-    return [HeldPart(*row) for row in fetch_all(connection, declare(query, "raw"), *group, *span)]
+    return [HeldPart(*row[2:]) for row in fetch_all(connection, declare(query, "raw"), *group, *span)]
+
+
+def find_first(connection: sqlite3.Connection, group: PartGroup) -> HeldPart | None:
+    """Return the stored part of a message that has the lowest number."""
+    query = f"{_HELD} AND mapping = ? AND key = ? ORDER BY number LIMIT 1"
+    return next((HeldPart(*row[2:]) for row in fetch_all(connection, declare(query, "raw"), *group)), None)
+
+
+def list_namesakes(connection: sqlite3.Connection, client: str, name: str) -> list[tuple[str, str, HeldPart]]:
+    """List name, mapping and a part of each incomplete message with a reference or key, dated or not."""
+    query = f"""{_HELD} AND (?2 IN (reference, key) OR instr(reference, ?3) = 1 OR instr(key, ?3) = 1)
+        GROUP BY mapping, key"""
+    rows = fetch_all(connection, declare(query, "raw"), client, name, f"{name}(2")
+    parts = ((mapping, key, HeldPart(*values)) for mapping, key, *values in rows)
+    return [
+        (key if key.partition("(2")[0] == name else one.reference, mapping, one)
+        for mapping, key, one in parts
+    ]
 
 
 def find_held(connection: sqlite3.Connection, raw: int, item: int) -> tuple[PartGroup, int] | None:

@@ -32,6 +32,7 @@ from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.stated_objections import STATED_MESSAGES
 from node.pipeline.clients.table_client import TableClient
+from node.pipeline.history.dated_names import undate_answer, undate_copy
 from node.pipeline.terms.as_stated import without_as_stated
 
 
@@ -162,7 +163,7 @@ class CanonicalClient(Client):
     @override
     def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
         """Encode the answer as canonical JSON."""
-        return [self._encode(with_plain_id(answer))]
+        return [self._encode(with_plain_id(undate_answer(answer, self.institution.role)))]
 
     @cached_property
     def alleged_with(self) -> str | None:
@@ -184,7 +185,11 @@ class CanonicalClient(Client):
     ) -> list[bytes]:
         """Encode the message as canonical JSON, if the client wants copies of its kind."""
         plain = without_as_stated(without_annotations(message))
-        return [self._encode(plain)] if message.kind in self.settings.copies else []
+        return (
+            [self._encode(undate_copy(plain, is_own=self.is_for_staff))]
+            if message.kind in self.settings.copies
+            else []
+        )
 
     @override
     def can_copy_cancellation(self, earlier: Message) -> bool:

@@ -57,6 +57,7 @@ from node.pipeline.clients.fingerprints import CONTENT, STAMP, ResponseStamp, fi
 from node.pipeline.clients.header_bics import check_bics
 from node.pipeline.clients.settings_files import find_fallback_folder
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
+from node.pipeline.history.dated_names import undate_answer, undate_copy, undate_echo
 from node.pipeline.history.own_references import with_own_references
 from node.pipeline.history.withdrawal_copies import ID_CHARACTERS, name_dropped_funds
 from node.pipeline.tables.answered_file import split_answers
@@ -83,6 +84,7 @@ class Client:
     """A system connected to this provider: parses and encodes its messages by its format and mappings."""
 
     with_shipped_parties: frozenset[str] = frozenset()  # the mappings that read parties by the shipped rules
+    is_for_staff = False  # it writes the messages of the firm's own users to the firm's own system
 
     def __init__(self, settings: ClientSettings, network: Network, provider_bic: str | None) -> None:
         self.settings = settings
@@ -105,6 +107,8 @@ class Client:
         # Messages from the institution's staff are written like copies, with separate mappings.
         own = settings.model_copy(update={"copies": settings.staff, "staff": {}})
         self.for_staff = type(self)(own, network, provider_bic) if settings.staff else None
+        if self.for_staff is not None:
+            self.for_staff.is_for_staff = not settings.drop_copy
         if settings.drop_copy and self.sends_trades and self.institution.role is not Role.INVESTOR:
             text = "a trust bank affirms for an asset manager: name that as institution, or remove [reads]"
             raise SettingsError(f"client {settings.name}: {text}")
@@ -399,7 +403,7 @@ class Client:
         An empty name means that no mapping could read the message.
         """
         names = self._answering(name, refused=answer.status is AnswerStatus.REFUSED)
-        answer = with_own_references(answer, echo)
+        answer = undate_answer(with_own_references(answer, echo), self.institution.role)
         return self._written(
             names, with_plain_id(answer), {"@echo": dict(echo), "@message": echo.get("@message")}
         )
@@ -546,8 +550,11 @@ class Client:
         chosen: for a message written once per fund, the indexes (from 0) to keep.
         """
         beside = {"@now": current_time(self._zone), "@client": self._beside, **extra}
+        if "@echo" in extra:
+            beside["@echo"] = undate_echo(extra["@echo"])
         messages: list[NativeMessage] = []
         on_ledger, value = value, self.guests.reveal(value, self.institution.lei)
+        value = undate_copy(value, is_own=self.is_for_staff) if isinstance(value, Said) else value
         shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
         if self.format.lacks_price_type and isinstance(shown, Said):
             shown = unmark_units(shown, self._state.now if self._state else self._network)

@@ -16,7 +16,7 @@ from adapters.messages import code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.identifiers import Party
-from canonical.journal.stances import Stance
+from canonical.journal.stances import CHANGES, Stance
 from canonical.message import Kind, Role
 from canonical.problems import Problem
 from canonical.result import Source
@@ -104,9 +104,10 @@ def hold_trades(rejection: DirectReply, stances: Sequence[Stance]) -> DirectRepl
     It counts as a change of the first, so an accepted change of that message resolves the rejection.
     """
     target = CANCELS if CANCELS in rejection.echo else REPLACES
+    changed = {target: stances[0].reference} if stances and stances[0].kind in CHANGES else {}
     return replace(
         rejection,
-        echo={**rejection.echo, target: stances[0].reference} if stances else rejection.echo,
+        echo=rejection.echo | changed,
         objections=tuple(stances),
         has_resolved_objections=True,
     )

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from adapters.format import Fields, FormatSettings, NativeMessage
 from canonical.derived_references import CONTENT_CHARACTERS
+from node.pipeline.history.dated_names import remove_date
 
 CONTENT: Final = "@content"
 """The echo key of a message's fingerprints: one for each of its parts, separated by spaces."""
@@ -24,7 +25,9 @@ def fingerprint(settings: FormatSettings, parts: Iterable[NativeMessage]) -> str
         )
         for one in parts
     )
-    return " ".join(hashlib.sha256(_LINE.sub("", text).encode()).hexdigest()[:16] for text in texts)
+    return " ".join(
+        hashlib.sha256(remove_date(_LINE.sub("", text)).encode()).hexdigest()[:16] for text in texts
+    )
 
 
 class ResponseStamp(NamedTuple):
@@ -40,7 +43,7 @@ class ResponseStamp(NamedTuple):
         """Take the stamp of a message. Its content is the same in each of the firm's sessions."""
         sending = settings.read_sending(message)
         text = _LINE.sub("", json.dumps(_without(message.fields, sending.fields), sort_keys=True))
-        content = hashlib.sha256(text.encode()).hexdigest()[:CONTENT_CHARACTERS]
+        content = hashlib.sha256(remove_date(text).encode()).hexdigest()[:CONTENT_CHARACTERS]
         return cls(content, sending.time, sending.is_marked, sending.has_first_time)
 
     @classmethod

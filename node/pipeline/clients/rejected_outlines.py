@@ -80,6 +80,14 @@ def outline_valid(
     return _divide(client, name, echo, outline_messages(client.institution.lei, messages))
 
 
+def list_stated_documents(index: MasterDataIndex, client: Client, mapped: MappingResult) -> list[_Document]:
+    """Return all that a valid or rejected message states, with the ledger's codes."""
+    documents = _list_documents(replace(mapped, messages=()) if mapped.document else mapped)
+    for document in documents:
+        _resolve_codes(index.for_firm(client.institution.lei, mapped.trade_date), client, document)
+    return documents
+
+
 def _list_documents(mapped: MappingResult) -> list[_Document]:
     """Return copies of the trees that a message was read into."""
     if mapped.messages:

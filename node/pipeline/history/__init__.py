@@ -13,7 +13,8 @@ A message and its state:
     earlier_responses       a firm's earlier responses to a message, through any provider
 
 References:
-    references              resolves a reference to the state and the successor of its message
+    dated_names             the name on the ledger of a reference that recurs
+    references              resolves such a name to the state and the successor of its message
     by_reference, versions  a firm's earlier submissions by reference; the versions of one trade
     executions              the execution reports that a recurring ExecID may mean
     own_references          a party's own reference for a trade
@@ -39,8 +40,8 @@ After a restore:
 
 Each of these questions has one mechanism. Extend it, and add no second one.
 
-Which message does a reference name?
-    `references` resolves it, and the table in node.pipeline.inbound.decisions says what follows.
+What has become of the message with a name?
+    `references` says so, and the table in node.pipeline.inbound.decisions says what follows.
 Is a response without a reference a resend?
     node.pipeline.inbound.steps.resent_responses compares it with the `earlier_responses`.
 Has a rejected or waiting trade been sent again?

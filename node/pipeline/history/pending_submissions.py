@@ -7,18 +7,20 @@ the first query on. Other connections scan the outbox.
 import json
 import re
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import plain
 from canonical.encoding import canonical_bytes
+from canonical.identifiers import LinkKind
 from canonical.message import AllocationInstruction, ExecutionNotice, Kind, Message
 from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Allocation, FundFigures
 from node.core.store import outbox_table
 from node.core.store.connections import StoreConnection
 from node.core.store.store import fetch_all
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.own_references import is_generated
 
 UNNUMBERED: Final = re.compile(r"S[A-Z2-7]{15}")
@@ -40,6 +42,18 @@ _NAMED: Final = """
     SELECT body FROM outbox WHERE id IN (
         SELECT id FROM waiting_name WHERE sender = ? AND name IN (SELECT value FROM json_each(?)))
     ORDER BY id DESC
+"""
+_LATEST: Final = """
+    SELECT body FROM outbox WHERE id IN (
+        SELECT id FROM waiting_name WHERE sender = ? AND name IN (SELECT value FROM json_each(?))
+        ORDER BY id DESC LIMIT 50)
+    ORDER BY id DESC
+"""
+_LAST_OF_EACH: Final = """
+    SELECT body, keys FROM (
+        SELECT (SELECT MAX(id) FROM waiting_name WHERE sender = ? AND name = value) AS last,
+        json_group_array(value) AS keys FROM json_each(?) GROUP BY last)
+    CROSS JOIN outbox ON outbox.id = last
 """
 
 
@@ -63,6 +77,36 @@ def find_pending(connection: sqlite3.Connection, sender: str, *names: str) -> It
         bodies = outbox_table.search_submissions(connection, sender, texts)
     found = (SUBMISSION.validate_json(body) for body in bodies)
     return (one for one in found if not _names_in(one).isdisjoint(names))
+
+
+def list_pending_bodies(connection: sqlite3.Connection, sender: str, *keys: str) -> list[bytes]:
+    """List the latest pending submissions with a key, unparsed. Only for the store's writer."""
+    _keep_names(connection, sender)
+    return [body for (body,) in fetch_all(connection, _LATEST, sender, json.dumps(keys))]
+
+
+def find_last_pending(
+    connection: sqlite3.Connection, sender: str, keys: Iterable[str]
+) -> list[tuple[bytes, list[str]]]:
+    """List the pending submissions that are the last with some keys, with those. Only for the writer."""
+    _keep_names(connection, sender)
+    rows = fetch_all(connection, _LAST_OF_EACH, sender, json.dumps([*keys]))
+    return [(body, json.loads(own)) for body, own in rows]
+
+
+def name_holder(reference: str) -> str:
+    """Return the key of the messages and funds that have a reference, with or without a date."""
+    return f"{remove_date(reference)}\nholder"
+
+
+def name_fund(name: str, counterparty: str) -> str:
+    """Return the key of the messages and funds that have exactly this name."""
+    return f"{name}\n{counterparty}"
+
+
+def name_block(kind: LinkKind, name: str, counterparty: str) -> str:
+    """Return the key of the messages with a link."""
+    return f"{name}\n{counterparty}\n{kind}"
 
 
 def iter_pending_submissions(connection: sqlite3.Connection, sender: str) -> Iterator[tuple[Message, ...]]:
@@ -116,14 +160,16 @@ def list_fund_lines(message: Message) -> tuple[Allocation | FundFigures, ...]:
 
 def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
     """Index the references of newly queued submissions. A rollback may drop the table."""
-    for statement in _TABLE:
-        connection.execute(statement)
-    rows = [
-        (sender, name, row)
-        for row, body in fetch_all(connection, _NEW, sender)
-        for name in _names_in(SUBMISSION.validate_json(body))
-    ]
-    connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
+    try:
+        new = fetch_all(connection, _NEW, sender)
+    except sqlite3.OperationalError:  # if the table is not the cause, the query fails again
+        for statement in _TABLE:
+            connection.execute(statement)
+        new = fetch_all(connection, _NEW, sender)
+    if rows := [
+        (sender, name, row) for row, body in new for name in _names_in(SUBMISSION.validate_json(body))
+    ]:
+        connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
 
 
 def _names_in(submission: Submission) -> set[str]:
@@ -133,6 +179,10 @@ def _names_in(submission: Submission) -> set[str]:
         names.update(getattr(message, field, None) for field in _NAMING)
         names.update(fund.reference for fund in list_fund_lines(message))
         names.update(link.value for link in message.links)
+        other = (message.investor if submission.sender == message.broker.lei else message.broker).lei or ""
+        for own in filter(None, (message.reference, *(fund.reference for fund in list_fund_lines(message)))):
+            names.update((name_holder(own), name_fund(own, other)))
+        names.update(name_block(link.kind, link.value, other) for link in message.links)
         is_unnamed = UNNUMBERED.fullmatch(message.reference) or is_generated(message.reference)
         if is_unnamed and isinstance(message, AllocationInstruction | ExecutionNotice):
             names.add(_build_price_key(message.terms.instrument.isin, message.block.price.value))

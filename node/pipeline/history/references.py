@@ -4,7 +4,7 @@ Senders reuse references, so one can be in several states. Each state is read wh
 """
 
 import sqlite3
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import cached_property
@@ -30,7 +30,9 @@ from node.pipeline.history.message_state import (
 )
 from node.pipeline.history.pending_submissions import find_pending, list_fund_lines
 from node.pipeline.history.received_messages import MessageIdentity
+from node.pipeline.history.same_trade import is_other_trade
 from node.pipeline.history.sides import find_message_records, load_side
+from node.pipeline.history.trade_outline import TradeOutline, outline_messages
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, list_named
 
 
@@ -156,9 +158,13 @@ class ResolvedReference:
         """Yield the trade sides that the accepted messages belong to."""
         return filter(None, (load_side(self.connection, one.half) for one in self.list_accepted(like)))
 
-    def is_used_after(self, raw: int) -> bool:
-        """Return whether the ledger has the reference from a later arrival than `raw`."""
-        return decrypted_table.has_reference_after(self.connection, self.reference, self.lei, raw)
+    def is_used_after(self, raw: int, stopped: Sequence[TradeOutline]) -> bool:
+        """Return whether the ledger has the reference from a later arrival, perhaps for a stopped trade."""
+        if not decrypted_table.has_reference_after(self.connection, self.reference, self.lei, raw):
+            return False
+        return not all(
+            is_other_trade(stopped, outline_messages(self.lei, one)) for one in self.iter_ordered()
+        )
 
     @cached_property
     def groups(self) -> list[PartGroup]:

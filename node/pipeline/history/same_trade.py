@@ -16,7 +16,7 @@ other trade with an unknown fund is ended by one for any fund that is otherwise 
 """
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from enum import Enum, auto
@@ -104,6 +104,15 @@ def has_same_name(stopped: TradeOutline, later: TradeOutline) -> bool:
         return False
     # A rejected reference is free, so the sender's system may give it to its next trade.
     return _has_same_deal(_without_corrected_cause(stopped, later), later)
+
+
+def is_other_trade(stopped: Sequence[TradeOutline], later: TradeOutline) -> bool:
+    """Return whether a later message with a stopped one's reference is evidently another day's trade."""
+    return bool(stopped) and not any(
+        _agree(one.trade_date, later.trade_date)
+        or (_agree(one.isin, later.isin) and _agree(one.price, later.price))
+        for one in stopped
+    )
 
 
 def has_same_values(stopped: TradeOutline, later: TradeOutline) -> bool:

@@ -14,6 +14,7 @@ from canonical.message import Kind, Role
 from node.core.store.part_table import PartGroup
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all, save_setting
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.message_state import REPLACES, MessageState, record_message
 
 _WAITED = (
@@ -232,6 +233,13 @@ def list_named(
     among = """rowid IN (SELECT own.rowid FROM json_each(?) CROSS JOIN waiting_message AS own
         WHERE institution = ? AND instr(names, value))"""
     return _load(connection, among, json.dumps([f"\n{name}\n" for name in names]), institution)
+
+
+def list_namesakes(connection: sqlite3.Connection, institution: str, reference: str) -> list[WaitingMessage]:
+    """List an institution's waiting messages whose own reference this is, with or without a date."""
+    among = "institution = ? AND (instr(names, ?) OR instr(names, ?))"
+    found = _load(connection, among, institution, f"\n{reference}\n", f"\n{reference}(")
+    return [one for one in found if remove_date(one.outline.reference) == reference]
 
 
 def has_waiting_part(connection: sqlite3.Connection, institution: str, group: PartGroup) -> bool:

@@ -16,7 +16,9 @@ Parsing:
 
 Deciding and storing:
     processor, item_records           store parsed messages, and record them in the history
-    resends                           recognises and answers resent messages, before all other steps
+    arrival_progress                  which of an arrival's messages are still to be processed
+    register                          gives each reference its one name on the ledger, before all else
+    resends                           recognises and answers resent messages
     replayed_messages                 holds what a link replays after a recovery, if its first verdict is lost
     destroyed_resends                 holds a resend whose first verdict was destroyed with its day
     decisions                         what a new message, resend, replacement or cancellation does in each
@@ -41,6 +43,8 @@ Each of these questions has one mechanism. Extend it, and add no second one.
 Which firm is a shared custodian's message for?
     One file loads as a client for each firm. `shared_link` routes each message before it is stored, and the
     link keeps the rest.
+Which of a firm's messages does a reference mean, if it has used it on several days?
+    `register`. No later stage asks again.
 Whose work comes next?
     `turns` chooses the arrivals and node.pipeline.publishing.block_shares the outbox's rows, by the estimates
     in node.pipeline.publishing.workload.

@@ -33,8 +33,10 @@ from node.pipeline.clients.message_parser import (
     reject_valid_message,
 )
 from node.pipeline.clients.table_client import TableTrade
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.message_state import is_processed
 from node.pipeline.history.references import resolve_sent
+from node.pipeline.history.trade_outline import outline_messages
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_replies import reject_part
 from node.pipeline.publishing.suspended_backlog import find_last_kept_unread
@@ -196,8 +198,11 @@ def is_superseded(
     if retried is not None and submission.source not in retried:
         return False
     reference, is_later = submission.messages[0].reference, False
-    if resolve_sent(connection, submission.sender, reference).is_used_after(raw):
+    if resolve_sent(connection, submission.sender, reference).is_used_after(
+        raw, [outline_messages(submission.sender, submission.messages)]
+    ):
         return True
+    reference = remove_date(reference)
     for number, digest, content in raw_table.find_containing(
         connection, client.name, reference.encode(), raw
     ):

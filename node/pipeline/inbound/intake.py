@@ -169,7 +169,9 @@ class MessageIntake:
             reply = (f"engine-{number}", client, "refusal", "", "refused", digest, reject, now, now)
             delivery_table.insert(connection, reply)
             kept = replace(arrival, id=number)
-            for item in items:
+            for item in self._processor.register.name_alone(
+                connection, self._clients.get(client), kept, items
+            ):
                 if isinstance(item, ParsedSubmission | DirectReply):
                     record_item(connection, kept, item, MessageState.ANSWERED, get_reference(item))
                 ObjectionPublisher(connection, self._parser(), self._clients[client]).take_engine_reject(item)

@@ -2,7 +2,7 @@
 
 import hashlib
 import sqlite3
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult
@@ -37,23 +37,33 @@ class DecodedPartCache:
 
     def __init__(self) -> None:
         self._kept: dict[tuple[int, int], tuple[Client, UnresolvedMessage, int]] = {}
+        self._as_sent = set[tuple[int, int]]()  # decoded again, and still without their names on the ledger
+        self.rename: Callable[
+            [sqlite3.Connection, Client, UnresolvedMessage, HeldPart], UnresolvedMessage
+        ] = lambda _connection, _client, item, _part: item
 
     def add(
         self, connection: sqlite3.Connection, client: Client, raw: int, item: int, part: UnresolvedMessage
     ) -> None:
         """Cache message number `item` of the raw message `raw`."""
         self._kept[raw, item] = client, part, raw_table.read_column(connection, raw, "length(bytes)")
+        self._as_sent.discard((raw, item))
 
     def open(
         self, connection: sqlite3.Connection, client: Client, mapping: str, part: HeldPart
     ) -> UnresolvedMessage:
         """Return a decoded part, decoding it again if it is not cached or the client has changed."""
-        if (found := self._kept.get((part.raw, part.item))) is not None and found[0] is client:
-            return found[1]
-        raw = raw_table.read_column(connection, part.raw, "bytes")
-        for item, (decoded, source) in enumerate(decode_with_sources(client, part.digest, raw)):
-            self._kept[part.raw, item] = client, UnresolvedMessage(mapping, decoded, source), len(raw)
-        return self._kept[part.raw, part.item][1]
+        key = part.raw, part.item
+        if key not in self._kept or self._kept[key][0] is not client:
+            raw = raw_table.read_column(connection, part.raw, "bytes")
+            for item, (decoded, source) in enumerate(decode_with_sources(client, part.digest, raw)):
+                self._kept[part.raw, item] = client, UnresolvedMessage(mapping, decoded, source), len(raw)
+                self._as_sent.add((part.raw, item))
+        if key in self._as_sent:
+            self._as_sent.remove(key)
+            _, as_sent, size = self._kept[key]
+            self._kept[key] = client, self.rename(connection, client, as_sent, part), size
+        return self._kept[key][1]
 
     def link_held(
         self,
@@ -78,6 +88,7 @@ class DecodedPartCache:
         size = sum(size for _, _, size in self._kept.values())
         while size > KEPT_BYTES_MAX:
             size -= self._kept.pop(next(iter(self._kept)))[2]
+        self._as_sent &= self._kept.keys()
 
 
 def locate_numbered_part(

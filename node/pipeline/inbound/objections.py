@@ -6,6 +6,7 @@ Otherwise the figures that its firm has tried to reject, correct or cancel would
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import groupby
 from typing import Final
 
 from adapters.messages import code_of
@@ -28,6 +29,7 @@ from node.pipeline.clients.message_parser import (
 )
 from node.pipeline.clients.stated_objections import NegativeStatus
 from node.pipeline.history.by_reference import find_submissions
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.message_state import list_rejected
 from node.pipeline.history.received_messages import MessageIdentity, find_accepted
 from node.pipeline.history.references import resolve
@@ -82,9 +84,9 @@ class ObjectionPublisher:
             self._end_earlier(reply)
 
     def take_status(self, status: NegativeStatus) -> None:
-        """Publish the objection of a status, to the first of its references that is known."""
-        for stance in status.objections:
-            if self._publish(status, status.source, [stance]):
+        """Publish the objection of a status, to each holder of the first of its references that is known."""
+        for _, namesakes in groupby(status.objections, lambda one: (one.kind, remove_date(one.reference))):
+            if self._publish(status, status.source, [*namesakes]):
                 return
 
     def take_engine_reject(self, item: object) -> None:
@@ -140,6 +142,7 @@ class ObjectionPublisher:
     ) -> bool:
         """Publish those of a message's stances that name a known one; return whether there is any."""
         client, is_found = self._client, False
+        is_doubt = isinstance(item, DirectReply) and item.has_resolved_objections
         # A third party does not speak for the firm. A note without a delegation would never leave.
         if client.settings.drop_copy or not self._parser.speaks_for(client.institution.lei):
             return False
@@ -148,21 +151,23 @@ class ObjectionPublisher:
             counterparty = (first.investor if client.institution.role is Role.BROKER else first.broker).lei
         with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
             for stance in dict.fromkeys(stances):
-                if (found := self._resolve(stance, counterparty)) is None:
-                    continue
-                between, meant = found
-                if self._is_applied(item.echo, between, stance):
-                    continue
-                content, occasion = _identify(item, stance)
-                message = reference, content
-                for one in place_rejected(self._connection, between, [meant], message, valid, is_local=True):
-                    dated = one._replace(stance=one.stance._replace(occasion=occasion))
-                    publish_stance(self._connection, item.source, dated)
-                    is_found = True
+                found = self._list_meant(stance, counterparty)
+                # The register has found a doubt's holders. Otherwise nothing shows which of several is meant.
+                for between, meant in found if is_doubt or not found[1:] else ():
+                    if self._is_applied(item.echo, between, stance):
+                        continue
+                    content, occasion = _identify(item, stance)
+                    message = reference, content
+                    for one in place_rejected(
+                        self._connection, between, [meant], message, valid, is_local=True
+                    ):
+                        dated = one._replace(stance=one.stance._replace(occasion=occasion))
+                        publish_stance(self._connection, item.source, dated)
+                        is_found = True
         return is_found
 
-    def _resolve(self, stance: Stance, counterparty: str | None) -> tuple[StanceParties, Stance] | None:
-        """Find the relationship and full reference of the message that a stance names, if only one fits."""
+    def _list_meant(self, stance: Stance, counterparty: str | None) -> list[tuple[StanceParties, Stance]]:
+        """List the relationship and full reference of each message that a stance may name."""
         own, is_own = self._client.institution, stance.kind not in RESPONSES
         names = [stance.reference]
         if is_own:  # it may name a correction that was rejected too
@@ -172,14 +177,18 @@ class ObjectionPublisher:
             found = list_meant_messages(self._connection, own, name, is_own=is_own)
             # A correction that names another counterparty still means its sender's earlier trade.
             found = {one for one in found if one[1] == counterparty} or found
-            if len(found) > 1:
-                return None
-            for full, other in found:
-                parties = (own.lei, other) if own.role is Role.BROKER else (other, own.lei)
-                between, meant = StanceParties(*parties, own.role), stance._replace(reference=full)
-                if place_stance(self._connection, between, meant, is_local=True):
-                    return between, meant
-        return None
+            meant = [
+                (
+                    StanceParties(
+                        *((own.lei, other) if own.role is Role.BROKER else (other, own.lei)), own.role
+                    ),
+                    stance._replace(reference=full),
+                )
+                for full, other in sorted(found)
+            ]
+            if meant[1:] or any(place_stance(self._connection, *one, is_local=True) for one in meant):
+                return meant
+        return []
 
     def _is_applied(self, echo: Mapping[str, str], between: StanceParties, stance: Stance) -> bool:
         """Return whether a table only repeats an accepted correction, as a growing file does."""

@@ -322,6 +322,10 @@ class PartAssembler:
             self._alone[key] = self._parser().check(client, item.name, (item.decoded,), item.source)
         return self._alone[key]
 
+    def forget_alone(self, client: Client, item: UnresolvedMessage) -> None:
+        """Drop what `read_alone` has cached, because the part has been renamed."""
+        del self._alone[client.name, item.source]
+
     def _items_alone(self, client: Client, item: UnresolvedMessage) -> Iterator[Item]:
         checked = self.read_alone(client, item)
         return self._parser().build_item(client, item.name, (item.decoded,), item.source, checked)

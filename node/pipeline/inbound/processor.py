@@ -12,7 +12,7 @@ from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import raw_table
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
-from node.core.store.part_table import drop_arrival, find_held, is_held
+from node.core.store.part_table import drop_arrival, find_held
 from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import savepoint, set_aside
 from node.pipeline.clients.client import Client
@@ -39,13 +39,13 @@ from node.pipeline.history.message_state import (
 )
 from node.pipeline.history.own_references import echo_own_references
 from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.inbound.arrival_progress import save_state, select_unprocessed
 from node.pipeline.inbound.corrected_trades import CorrectedTrades
 from node.pipeline.inbound.failed_messages import (
     SUPERSEDED,
     FailedMessage,
     build_failure,
     build_retry_item,
-    build_unparsed_failure,
     find_first_receipts,
     is_superseded,
     take_retries,
@@ -59,6 +59,7 @@ from node.pipeline.inbound.objections import ObjectionPublisher
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
 from node.pipeline.inbound.part_replies import reject_unknown_reference
+from node.pipeline.inbound.register.register import ReferenceRegister
 from node.pipeline.inbound.replayed_messages import hold_for_operator, is_verdict_lost
 from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.citations import record_dropped_link
@@ -113,6 +114,7 @@ class MessageProcessor:
         self._accepts = accepts
         self._own = own
         self._gathering = PartAssembler(parser, self._record_part)
+        self.register = ReferenceRegister(parser, self._gathering)
         self._resends = ResendDetector(parser, self._gathering)
         self.gate = WaitingGate(parser, clients, deliveries, self._gathering)
         self._corrected = CorrectedTrades()
@@ -130,7 +132,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
-        with closing(self._gathering), closing(self._corrected):
+        with closing(self._gathering), closing(self._corrected), closing(self.register):
             read = [(raw, keep_stored_sources(connection, raw, items)) for raw, items in read]
             ids = [raw.id for raw, _ in read]
             self._known = find_processed_sources(connection, ids)
@@ -138,7 +140,12 @@ class MessageProcessor:
             self._delayed = find_first_receipts(connection, (raw for raw, _ in read), self._retried)
             self._statements.begin_batch()
             self.gate.begin_batch(connection)
-            unknown = {raw.id: self._select(raw, items) for raw, items in read}
+            unknown = {
+                raw.id: select_unprocessed(
+                    self._clients[raw.client], raw.id, items, self._retried, self._known
+                )
+                for raw, items in read
+            }
             for raw, items in read:
                 new, states = unknown[raw.id], set[str]()
                 for number, item in new:
@@ -146,7 +153,7 @@ class MessageProcessor:
                         states.add(self._screen(connection, raw, number, item))
                 if len(new) < len(items):
                     states.add("ordered")  # its state before a part was lost
-                _save_state(connection, raw.id, states)
+                save_state(connection, raw.id, states)
                 self._review(connection, raw, new, self._resends.join_changed, isolate=isolate)
             for raw, _ in read:
                 self._review(connection, raw, unknown[raw.id], self._gathering.review, isolate=isolate)
@@ -163,7 +170,7 @@ class MessageProcessor:
     ) -> None:
         """Store the next messages of a long arrival, which stays unread until its last one."""
         [(raw, _)], new = read, list[tuple[int, ReadItem]]()
-        with closing(self._gathering), closing(self._corrected):
+        with closing(self._gathering), closing(self._corrected), closing(self.register):
             self._known, self._retried = cursor.known, {}
             self._delayed = find_first_receipts(connection, [raw], ())
             self._statements.begin_batch()
@@ -173,7 +180,7 @@ class MessageProcessor:
                 with self._isolated(connection, raw, {number: item}) if isolate else nullcontext():
                     cursor.states.add(self._screen(connection, raw, number, item))
             if cursor.is_at_end:
-                _save_state(connection, raw.id, cursor.states)
+                save_state(connection, raw.id, cursor.states)
             for step in (self._resends.join_changed, self._gathering.review):
                 self._review(connection, raw, new, step, isolate=isolate)
             self.gate.end_slice(connection, raw.id, is_last=cursor.is_at_end)
@@ -187,17 +194,24 @@ class MessageProcessor:
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
         """Process a new message, unless it is a resend or has to wait for a code or a person."""
         client = self._clients[raw.client]
+        named = self.register.name(connection, client, raw, item)
+        item = named.item
         if isinstance(item, SentItem) and raw.id not in self._retried:
-            if (outcomes := self._resends.answer(connection, client, raw.id, number, item)) is not None:
+            answer = partial(self._resends.answer, connection, client, raw.id, number, item, named.namesakes)
+            if named.may_be_resend and (outcomes := answer()) is not None:
                 return self._keep_taken(connection, raw, outcomes)
             if raw.id not in self._known and is_verdict_lost(connection, client.settings.link, raw):
                 hold_for_operator(connection, client, raw, item.source)
                 return ANSWERED
+        if named.rejection is not None:
+            return self.process_item(connection, raw, number, named.rejection)
         if self.gate.is_concerned(connection, client, item) and self._accepts():
             item = item.parse() if isinstance(item, UnchangedSubmission) else item
             if isinstance(item, TradeItem):
                 if (screened := self.gate.screen(connection, client, raw.id, item)) is None:
                     return HELD
+                if isinstance(item, UnresolvedMessage):  # the gate may have read it
+                    return self._process_made(connection, raw, number, screened)
                 item = screened
         return self.process_item(connection, raw, number, item)
 
@@ -212,7 +226,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Process those waiting messages of some arrivals that can go on now, or are overdue."""
-        with closing(self._gathering), closing(self._corrected):
+        with closing(self._gathering), closing(self._corrected), closing(self.register):
             self._known, self._retried = {}, {}
             self._resumed = {raw.id for raw, _ in read}
             self._delayed = find_first_receipts(connection, (raw for raw, _ in read), self._resumed)
@@ -232,7 +246,7 @@ class MessageProcessor:
                         states.add(state)
                         ended |= own
                 if ended or not waiting_messages.list_in_arrival(connection, raw.id):
-                    _save_state(connection, raw.id, states)
+                    save_state(connection, raw.id, states)
                     for step in (self._resends.join_changed, self._gathering.review):
                         self._review(connection, raw, list(ended.items()), step, isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
@@ -248,14 +262,18 @@ class MessageProcessor:
         """Process a waiting message and return its arrival's state; None if it goes on waiting."""
         if is_processed(connection, one.source, one.client):  # by a host that was lost
             return "ordered"
+        if item is not None:
+            named = self.register.name(connection, self._clients[raw.client], raw, item)
+            item = named.rejection or named.item
+        process = self._process_made if isinstance(item, UnresolvedMessage) else self.process_item
         if item is None or isinstance(item, TradeItem):
             item = self.gate.resume(connection, one, item)
-        return self.process_item(connection, raw, number, item) if item is not None else None
+        return process(connection, raw, number, item) if item is not None else None
 
     def process_overdue_parts(self, connection: sqlite3.Connection, ahead: float = 0) -> bool:
         """Assemble or send reminders for parts overdue in `ahead` seconds; return whether any were."""
         found, now = False, epoch_microseconds() + round(ahead * 1_000_000)
-        with closing(self._gathering), closing(self._corrected):
+        with closing(self._gathering), closing(self._corrected), closing(self.register):
             for client, outcomes in self._gathering.process_overdue(
                 connection, self._clients, now, self._resends.repeat_held
             ):
@@ -274,20 +292,6 @@ class MessageProcessor:
     def reset_overdue(self) -> None:
         """Have all waiting parts checked again for being overdue."""
         self._gathering.reset_overdue()
-
-    def _select(self, raw: StoredArrival, items: Sequence[ReadItem]) -> list[tuple[int, ReadItem]]:
-        """Number an arrival's items, without those that were dealt with before a retry or a restore."""
-        if raw.id not in self._retried:
-            known = self._known.get(raw.id, ())
-            return [(n, item) for n, item in enumerate(items) if not known or item.source not in known]
-        wanted = self._retried[raw.id]
-        if wanted is None:
-            return list(enumerate(items))
-        errors = [item.error for item in items if isinstance(item, FailedMessage) and item.is_whole]
-        if errors:  # the others in it must not be processed again with the next retry
-            client = self._clients[raw.client]
-            return [(0, build_unparsed_failure(client, source, errors[0])) for source in sorted(wanted)]
-        return [(n, item) for n, item in enumerate(items) if item.source in wanted]
 
     def _review(
         self,
@@ -472,10 +476,12 @@ class MessageProcessor:
         item: UnresolvedMessage,
     ) -> str:
         """Process a message that needs a store lookup, or that is one part of several."""
-        mapping = client.mapping(item.name)
+        mapping, cited = client.mapping(item.name), self.register.get_counterparty(item)
         if mapping.looks_up or mapping.looks_up_own:
             partners = self._parser().partners(client.institution)
-            found = find_counterparty(connection, client.institution, mapping, item.decoded, partners)
+            found = find_counterparty(
+                connection, client.institution, mapping, item.decoded, partners, cited=cited
+            )
             if found is None:
                 # A receipt may cite one of our answers. Its rejection would be acknowledged too, without end.
                 own = client.read(item.name, (item.decoded,), client.given(None, item.source))
@@ -490,7 +496,7 @@ class MessageProcessor:
         if client.is_part(item.name, item.decoded):
             taken = self._gathering.take(connection, client, raw.id, number, item)
             return self._keep_taken(connection, raw, taken)
-        found = find_counterparty(connection, client.institution, mapping, item.decoded)
+        found = find_counterparty(connection, client.institution, mapping, item.decoded, cited=cited)
         lei, parts = found.lei if found is not None else None, (item.decoded,)
         checked = self._parser().check(client, item.name, parts, item.source, counterparty=lei)
         if found is None:
@@ -500,8 +506,15 @@ class MessageProcessor:
         return self._keep_all(connection, raw, list(read))
 
     def _keep_all(self, connection: sqlite3.Connection, raw: StoredArrival, items: list[Item]) -> str:
-        states = [self.process_item(connection, raw, number, item) for number, item in enumerate(items)]
+        states = [self._process_made(connection, raw, number, item) for number, item in enumerate(items)]
         return states[0] if states else "answered"
+
+    def _process_made(
+        self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
+    ) -> str:
+        """Process what has been made of native messages, once its funds and links have their names too."""
+        named = self.register.name(connection, self._clients[raw.client], None, item)
+        return self.process_item(connection, raw, number, named.rejection or named.item)
 
     def _take_back(
         self,
@@ -535,7 +548,7 @@ class MessageProcessor:
         states = [
             "ordered"
             if self._is_submitted(one)
-            else self.process_item(connection, replace(raw, id=one.raw), one.number, one.item)
+            else self._process_made(connection, replace(raw, id=one.raw), one.number, one.item)
             for one in taken
         ]
         state = "ordered" if "ordered" in states else ANSWERED
@@ -546,9 +559,3 @@ class MessageProcessor:
         """Return whether this trade was assembled from the same arrival before a takeover or a restore."""
         known = self._known.get(one.raw, ()) if one.raw not in self._retried else ()
         return isinstance(one.item, ParsedSubmission) and one.item.source in known
-
-
-def _save_state(connection: sqlite3.Connection, raw: int, states: set[str]) -> None:
-    """Set an arrival's state from those of its messages. The batch's end releases it if none is held."""
-    is_open = "ordered" not in states and (HELD in states or is_held(connection, raw))
-    raw_table.set_state(connection, raw, "ordered" if "ordered" in states else HELD if is_open else ANSWERED)

@@ -7,7 +7,7 @@ sends the same allocation again. It is still one allocation.
 """
 
 import sqlite3
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from adapters.bounded_problem import build_problem
@@ -72,10 +72,23 @@ class ResendDetector:
         self._parts = parts
 
     def answer(
-        self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: SentItem
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        raw: int,
+        number: int,
+        item: SentItem,
+        namesakes: Sequence[str],
     ) -> list[PartOutcome] | None:
-        """Return the outcomes of message `number` of arrival `raw`; None if it is not a resend."""
+        """Return the outcomes of message `number` of arrival `raw`; None if it is not a resend.
+
+        namesakes: the names on the ledger of its reference's earlier uses.
+        """
         sent = _identify(client, item)
+        # A table's rows have the name of their own trade. Any other message's may depend on its time.
+        if namesakes not in ((), (sent.reference,)) and IDENTITY not in _echo(client, item):
+            uses = (sent._replace(reference=name) for name in namesakes)
+            sent = next((one for one in uses if self._find(connection, client, one, item)), sent)
         if not sent.reference or not item.name or client.settings.drop_copy:
             return None
         # A consent for some funds of a change never reaches the ledger, which so cannot know its resend.

@@ -54,6 +54,24 @@ def load_versions(echo: Mapping[str, str]) -> list[StatedVersion]:
     return _VERSIONS.validate_json(echo[_STATED_VERSIONS]) if _STATED_VERSIONS in echo else []
 
 
+def rename_changes(echo: Mapping[str, str], names: Mapping[str, str]) -> dict[str, str]:
+    """Return an echo's stances and versions with other names for some trades and rows."""
+    renamed = {}
+    if CHANGED_TRADES in echo:
+        stances = [
+            one._replace(reference=names.get(one.reference, one.reference)) for one in load_changes(echo)
+        ]
+        renamed[CHANGED_TRADES] = _STANCES.dump_json(stances).decode()
+    if versions := [
+        one._replace(
+            block=names.get(one.block, one.block), keys=tuple(names.get(key, key) for key in one.keys)
+        )
+        for one in load_versions(echo)
+    ]:
+        renamed[_STATED_VERSIONS] = _VERSIONS.dump_json(versions).decode()
+    return renamed
+
+
 def _iter_versions(file: LinkFile, draft: Draft) -> Iterator[StatedVersion]:
     rows = file.identities[draft.line]
     if rows.version is None or not draft.can_be_trade:

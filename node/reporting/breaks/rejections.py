@@ -23,6 +23,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import load_problems
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.message_state import MessageState, filter_cancelled, find_senders, format_origin
 from node.pipeline.history.trade_outline import TradeOutline, load_outlines, outline_messages
 from node.pipeline.tables.answered_file import split_answers
@@ -281,11 +282,12 @@ def _scan(
     """Name a rejection by its file if all of that was rejected, and extract its words."""
     file = format_origin(arrival.origin) if format_origin(arrival.origin) != arrival.origin else ""
     known = reference if reference != NO_REFERENCE else ""
-    called = (known or file) if arrival.file is not None else (file or reference)
+    sent = remove_date(reference)
+    called = ((known and sent) or file) if arrival.file is not None else (file or sent)
     refusal = RejectionSummary(
         called, from_microseconds(at), problems, build_rejection_key(name), known, arrival.file, file
     )
-    own = _own_rows(arrival.rows, reference.encode())
+    own = _own_rows(arrival.rows, sent.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))
     is_whole = not known and not arrival.accepted and len(arrival.rows) <= FILE_ROWS_MAX
     is_table = not any(map(_MARKUP.search, arrival.rows[:1]))  # a line of JSON or XML may hold many trades

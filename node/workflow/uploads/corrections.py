@@ -22,7 +22,7 @@ from canonical.derived_references import is_own_reference
 from canonical.message import Kind, Message
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
-from node.core.store import raw_table
+from node.core.store import decrypted_table, raw_table
 from node.pipeline.clients.action_origins import STAFF_PREFIX
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
@@ -36,10 +36,11 @@ from node.pipeline.clients.message_parser import (
     decode_with_sources,
 )
 from node.pipeline.clients.table_client import RejectedRows, StoppedRows, TableClient, TableTrade
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.pending_submissions import find_pending
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.history.same_trade import is_other_order, may_repeat
-from node.pipeline.history.trade_outline import OUTLINES, add_up, echo_outlines
+from node.pipeline.history.same_trade import is_other_order, is_other_trade, may_repeat
+from node.pipeline.history.trade_outline import OUTLINES, add_up, echo_outlines, outline_messages
 from node.pipeline.inbound.corrected_trades import CorrectedTrades, find_repeated, is_standing, list_readings
 from node.pipeline.inbound.failed_messages import read_references
 from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
@@ -323,13 +324,17 @@ class CorrectableMessage:
         """Return whether a later message has one of these references, or cites one: it has the last word."""
         connection, arrival = self._view.connection, self.rejection.arrival
         for name in names:
-            if resolve_sent(connection, self._lei, name).is_used_after(arrival):
+            if resolve_sent(connection, self._lei, name).is_used_after(
+                arrival, self.rejection.outlines or ()
+            ):
                 return True
-            if any(find_pending(connection, self._lei, name)):
+            if not all(map(self._is_other_trade, find_pending(connection, self._lei, name))):
                 return True
-        return bool(names) and not all(
-            names.isdisjoint(one or names) for one in self._iter_later_names(names)
-        )
+        sent = set(map(remove_date, names))
+        return bool(names) and not all(sent.isdisjoint(one or sent) for one in self._iter_later_names(sent))
+
+    def _is_other_trade(self, later: Submission) -> bool:
+        return is_other_trade(self.rejection.outlines or (), outline_messages(self._lei, later.messages))
 
     def _iter_later_names(self, names: set[str]) -> Iterator[set[str] | None]:
         """Yield the references in the client's later messages, rejected ones too; None for too many."""
@@ -347,7 +352,8 @@ class CorrectableMessage:
                 yield None
                 return
             for one, source in decode_with_sources(client, "", stored, self._parser):
-                yield {"", *map(str, read_references(client, one, source)), *_list_names(one)}
+                if not any(map(self._is_other_trade, decrypted_table.submissions_of(connection, source))):
+                    yield {"", *map(str, read_references(client, one, source)), *_list_names(one)}
 
     @cached_property
     def _names(self) -> set[str]:

@@ -24,7 +24,7 @@ from node.consortium.network_state.guests import read_guests_revision
 from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.securities.trade_market import list_currency_countries
 from node.consortium.setup.settings import ClientSettings
-from node.core.store import decrypted_table, raw_table
+from node.core.store import raw_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.canonical_client import build_client
@@ -33,9 +33,10 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, get_reference
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.funds.table import read_revision
-from node.pipeline.history.message_state import filter_cancelled
+from node.pipeline.history.message_state import filter_cancelled, list_echoes
+from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.same_trade import may_be_among
-from node.pipeline.history.trade_outline import TradeOutline
+from node.pipeline.history.trade_outline import TradeOutline, load_outlines
 from node.pipeline.inbound.failed_messages import RejectedSource, is_superseded, read_one_by_one
 from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code, list_accounts
@@ -117,12 +118,18 @@ def list_rejected(view: StoreReader, lei: str) -> list[CurableRejection]:
         for name, raw, source, reference, *texts in rows:
             missing = list_missing(load_problems(*texts))
             is_open = missing and reference not in ended and source not in own
-            if is_open and not decrypted_table.has_reference_after(connection, reference, lei, raw):
+            if is_open and not resolve_sent(connection, lei, reference).is_used_after(
+                raw, _list_outlines(view, source)
+            ):
                 place = RejectedSource(client.name, raw, source)
                 own[source] = CurableRejection(name, place, reference, missing[0].cause, missing)
         with suppress(YakujoError):  # a mapping that is being edited, or a lost archive, has its own alarm
             found += _read_again(view, client, list(own.values())) if own else ()
     return sorted(found, key=lambda one: (one.place.raw, one.reference))
+
+
+def _list_outlines(view: StoreReader, source: str) -> list[TradeOutline]:
+    return [one for echo in list_echoes(view.connection, source) for one in load_outlines(echo) or ()]
 
 
 def list_missing(problems: Iterable[Problem]) -> tuple[MissingData, ...]:

@@ -16,7 +16,6 @@ Parties and blocks:
     counterparty            finds the counterparty of a message that names none
     own_fund                resolves an asset manager's own name for a fund
     block_names             links blocks that both parties name alike; detects funds added to an allocation
-    reused_block_names      rejects a confirmation whose block reference belongs to another day's trade
     unnamed_advice          finds a confirmation's notice, and the reverse, if no link ties them
     block_totals            sums funds that are confirmed one by one without a total
     implied_block           derives the block of a broker that sends no execution notice
@@ -37,6 +36,9 @@ Corrections and later reports:
     early_cancellations     cancels a message that has not been submitted yet
     cancelled_corrections   reads the cancellation of a correction as the sender's format means it
     earlier_names           keeps a replaced message's references that the counterparty still uses
+    voided_allocations      lets a new allocation succeed the mismatched one that its answer has voided
+    order_blocks            reads both firms' blocks of an order, including those in the outbox
+    execution_reports       takes execution reports through the book of executions
     cumulative_reports      cumulative execution reports, each replacing the previous one
     execution_ids           tells execution reports apart whose ExecID recurs on another day
     cited_executions        rejects a bust or correction that misses the execution that it cites

@@ -6,7 +6,7 @@ is an objection to the cited message, which holds its trade (node.pipeline.inbou
 
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
@@ -29,6 +29,7 @@ from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.message_state import read_local_echoes, save_echo
 from node.pipeline.history.references import State, resolve_answered, resolve_sent
 from node.pipeline.inbound.steps.correction import resolve_target
+from node.pipeline.inbound.steps.rewrite_types import Doubt
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 from node.pipeline.trade_notes.objections import StanceParties, place_stance
 
@@ -36,16 +37,9 @@ _DROPPED: Final = "cited as previous:"
 _ISIN_CHARACTERS: Final = 12  # a trade without an ISIN is known by its Japanese code
 
 
-class Misfit(NamedTuple):
-    """The reason to reject a message, and what it says against the cited one."""
-
-    problem: Problem
-    objections: tuple[Stance, ...]
-
-
 def check_citations(
     connection: sqlite3.Connection, submission: Submission, echo: Mapping[str, str], upto: int = NUMBER_MAX
-) -> Misfit | None:
+) -> Doubt | None:
     """Return the first misfit of a submission. upto: the last ledger position that counts."""
     if CONTROL not in echo:
         return None
@@ -62,11 +56,11 @@ def check_citations(
 
 def _check_new(
     connection: sqlite3.Connection, submission: Submission, values: ControlValues, upto: int
-) -> Misfit | None:
+) -> Doubt | None:
     """Reject a new message that cites its sender's live one of the same kind: both would settle."""
     funds = {line.fund for one in read_entry(0, submission).statements for line in one.lines}
     for name in (*values.cited, *values.related):
-        live = _list_live_funds(connection, submission, name, upto)
+        live = list_live_funds(connection, submission, name, upto)
         # A reference that need not mean a correction also ties the funds of one block together.
         if name not in values.cited:
             live &= funds
@@ -76,12 +70,12 @@ def _check_new(
             problem = build_problem(
                 field="replaces", value=name, rule=Rule.NOT_ALLOWED, text=text, path="replaces"
             )
-            return Misfit(problem, (Stance(StanceKind.CORRECTS, name),))
+            return Doubt(problem, (Stance(StanceKind.CORRECTS, name),))
     return None
 
 
-def _list_live_funds(
-    connection: sqlite3.Connection, submission: Submission, name: str, upto: int
+def list_live_funds(
+    connection: sqlite3.Connection, submission: Submission, name: str, upto: int = NUMBER_MAX
 ) -> set[str]:
     """List the funds that the sender still states in a message, or in one that has replaced it."""
     sender, found = submission.sender, set[str]()
@@ -137,7 +131,7 @@ def _check_cancellation(
     cancellation: Cancellation,
     values: ControlValues,
     upto: int,
-) -> Misfit | None:
+) -> Doubt | None:
     """Reject a cancellation that repeats another ISIN or side: its reference may name the wrong trade."""
     name, text = cancellation.cancels, ""
     for subject in _iter_subjects(connection, submission, cancellation, upto):
@@ -154,7 +148,7 @@ def _check_cancellation(
         return None  # the matching rejects an unknown reference
     problem = build_problem(field="cancels", value=name, rule=Rule.STRUCTURE, text=text, path="cancels")
     fund = cancellation.account.code if cancellation.account else None
-    return Misfit(problem, (Stance(StanceKind.CANCELS, name, fund),))
+    return Doubt(problem, (Stance(StanceKind.CANCELS, name, fund),))
 
 
 def _iter_subjects(
@@ -178,7 +172,7 @@ def _check_acceptance(
     sender: str,
     response: AllocationResponse | BlockResponse,
     values: ControlValues,
-) -> Misfit | None:
+) -> Doubt | None:
     """Reject an acceptance that singles out accounts with a reason, as a rejection of those accounts does."""
     # Engines fill the reason with a code. FIX 5.0 SP2 even demands one for each accepted account.
     if not values.criticised:
@@ -189,7 +183,7 @@ def _check_acceptance(
         return None
     text = CodedText("accepts_and_rejects", account=values.criticised[0])
     problem = build_problem(field="agreed", rule=Rule.STRUCTURE, text=text, path="agreed")
-    return Misfit(
+    return Doubt(
         problem, tuple(Stance(StanceKind.REJECTS, response.answers, one) for one in values.criticised)
     )
 
@@ -249,7 +243,7 @@ def check_overtaken(
     for name in dict.fromkeys(filter(None, (one.reference for one in (first, *list_parts(first))))):
         for later in read_local_echoes(connection, client.name, f"{_DROPPED} {name}", mapping).values():
             # The messages of one block may cite each other.
-            if later != first.reference and funds & _list_live_funds(
+            if later != first.reference and funds & list_live_funds(
                 connection, submission, later, NUMBER_MAX
             ):
                 text = CodedText("replacement_came_first", reference=later)

@@ -52,11 +52,13 @@ def find_counterparty(
     mapping: MappingFile,
     decoded: NativeMessage,
     partners: Iterable[str] = (),
+    *,
+    cited: str = "",
 ) -> FoundCounterparty | None:
     """Find the counterparty from the message that `decoded` cites; None if unknown or ambiguous.
 
     Messages sent to the institution are searched first, then its own. partners: the LEIs of its
-    counterparties, for messages that cite only a trade.
+    counterparties, for messages that cite only a trade. cited: the counterparty that the register has chosen.
     """
     meant = _counterparty_by_trade(connection, own, partners, mapping, decoded) if partners else None
     if meant is not None:
@@ -68,6 +70,7 @@ def find_counterparty(
     for at, is_own in ((mapping.looks_up, False), (mapping.looks_up_own or mapping.party_of, True)):
         reference = text_at(decoded, at) if at else ""
         found = list_meant_messages(connection, own, reference, is_own=is_own) if reference else set()
+        found = {one for one in found if one[1] == cited} or found
         if len(found) == 1:
             ((full, lei),) = found
             # A copy's generated reference can be too long for a message; `expand_aliases` resolves it later.

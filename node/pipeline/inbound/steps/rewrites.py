@@ -10,15 +10,12 @@ A step that copies a submission or queries the store takes the message off the `
 
 import sqlite3
 from collections.abc import Callable
-from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
 from canonical.guest_ids import is_guest_id
 from canonical.message import ExecutionNotice
 from canonical.submission import Submission
-from node.pipeline.clients.message_parser import reject_valid_message
-from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
@@ -60,7 +57,6 @@ from node.pipeline.inbound.steps.reuploads import (
     cite_standing_version,
     rewrite_reupload,
 )
-from node.pipeline.inbound.steps.reused_block_names import check_block_day
 from node.pipeline.inbound.steps.rewrite_types import (
     ALL_OTHERS,
     Rewrite,
@@ -184,13 +180,7 @@ def _mark_unapproved(sent: RewriteContext, submission: Submission) -> RewriteRes
 
 
 def _check_citations(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    if (misfit := check_citations(sent.connection, submission, sent.ready.echo)) is None:
-        return submission
-    problem = misfit.problem
-    if not sent.client.format.unmapped:
-        field = find_native_field(sent.client.mapping(sent.ready.name), problem.path)
-        problem = problem.model_copy(update={"field": field or problem.field})
-    return replace(reject_valid_message(sent.client, sent.ready, problem), objections=misfit.objections)
+    return check_citations(sent.connection, submission, sent.ready.echo) or submission
 
 
 def _check_previous(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -348,13 +338,6 @@ REWRITES: Final = (
         "check_repeated_date",
         "Reject a new confirmation that repeats an agreed fund with another settlement date.",
         _check_repeated_date,
-        after={"drop_filler_reference": "A confirmation that seems to replace another is not checked."},
-    ),
-    Rewrite(
-        "check_block_day",
-        "Reject a new confirmation whose block reference belongs to a trade of another day.",
-        lambda sent, submission: check_block_day(sent.connection, submission) or submission,
-        when=(Trait.SINGLE_FUNDS,),
         after={"drop_filler_reference": "A confirmation that seems to replace another is not checked."},
     ),
     Rewrite(

@@ -191,15 +191,16 @@ def list_fix_statuses(scene: Scene) -> list[str]:
     return re.findall(r"\x0187=(.)", "".join(one.raw.decode() for one in scene.sp2.link.to(FORMS["fix"])))
 
 
-async def test_a_reference_that_is_reused_on_another_day_does_not_overtake(scene: Scene):
+async def test_a_waiting_trade_is_not_booked_beside_what_may_correct_its_date(scene: Scene):
     talk, later = start("csv", LATE), start("csv").encode(Step("a", 700), 0).replace(b"11/20", b"11/24")
     async with running(scene):
         await play(scene, talk, Step("a", 100))
         await scene.sp2.arrives(FORMS["csv"], later)
         await scene.settled()
         await change_reference_data(scene)
-        assert allocated(scene, talk) == [("F2", 100), ("F9", 100)]
-        assert [name for name, _ in rejected(scene, talk)] == ["100a"]
+        assert allocated(scene, talk) == [("F1", 700), ("F2", 700)]
+        [(name, text)] = rejected(scene, talk)
+        assert (name, "your trade of 2026-11-24 has this reference" in text) == ("100a", True)
 
 
 @pytest.mark.parametrize("form", ["fragments", "mt"])

@@ -467,7 +467,8 @@ async def test_a_set_of_another_day_does_not_mix_with_the_waiting_one(scene: Sce
             await node.arrives("iso", raw)
             await scene.settled()
         await add_fund(scene, node)
-        assert (submitted(node), sorted(rejected(node))) == (["K1-0"], ["K1-0", "K1-1", "K1-2"])
+        assert submitted(node) == ["K1-0"]
+        assert sorted(rejected(node)) == ["K1-0", "K1-1(20261119)", "K1-2"]
         assert sum(b"use a new block reference" in one.raw for one in node.link.to("iso")) == 3
         assert node.rows("SELECT 1 FROM part") == []
 
