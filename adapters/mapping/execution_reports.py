@@ -26,6 +26,7 @@ _FILLS: Final = ("", "1", "2", "F")
 _ENDS: Final = ("3", "4", "B", "C")
 _AMENDMENTS: Final = ("5", "D")  # replaced, restated
 _DAY_FIELDS: Final = ("424", "425", "426")
+_SMALLEST_QUANTITY: Final = Decimal("0.000001")
 _CHARACTERS_MAX: Final = 64
 
 
@@ -55,7 +56,6 @@ class NativeReport(NamedTuple):
     """
 
     kind: ReportKind
-    exec_id: str = ""
     cites: str = ""
     order: str = ""
     client_orders: tuple[str, ...] = ()
@@ -78,7 +78,6 @@ def read_report(fields: Tree) -> NativeReport:
     has_ended = status in (*_CLOSED, *_DAY_ENDED) or _read_number(fields, "151") == 0
     return NativeReport(
         kind=_read_kind(fields, has_ended=has_ended),
-        exec_id=_read_text(fields, "17"),
         cites=_read_text(fields, CITED_FIELD),
         order=order,
         client_orders=tuple(dict.fromkeys(filter(None, client_orders))),
@@ -133,7 +132,9 @@ def _read_number(fields: Tree, tag: str) -> Decimal | None:
 
 def _read_shares(fields: Tree, quantity: str, price: str) -> Shares | None:
     size = _read_number(fields, quantity)
-    return None if size is None else Shares(size, _read_number(fields, price) or Decimal(0))
+    if size is None or size % _SMALLEST_QUANTITY:
+        return None
+    return Shares(size, _read_number(fields, price) or Decimal(0))
 
 
 def _read_time(fields: Tree) -> datetime | None:

@@ -7,9 +7,13 @@ the order. Each later report of that day then updates them. All other fills stay
 
 import sqlite3
 from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from typing import Final
+
+from pydantic import ValidationError
 
 from adapters.mapping.execution_reports import Shares
 from canonical.journal.entry import Line, OrderTotal
@@ -37,7 +41,7 @@ def publish_change(connection: sqlite3.Connection, own: OrderDay, change: Execut
     if own.total is not None and own.total.quantity and not is_published(connection, own):
         publish_total(connection, own, own.total)
     busted = own.total.quantity - total.quantity if own.total else change.busted
-    changed = own._replace(last=change.exec_id, step=change.step or own.step, time=change.time)
+    changed = own._replace(last=change.exec_id or own.last, step=change.step or own.step, time=change.time)
     publish_total(connection, changed, total, change.cites or change.exec_id, busted)
 
 
@@ -60,11 +64,15 @@ def publish_total(
         security=order.security,
         side=order.side,
         orders=order.client_numbers,
-        quantity=total.quantity,
-        price=total.price,
-        step=own.step if total.quantity else Decimal(0),
-        busted=busted if busted and busted > 0 else None,
+        quantity=Decimal(0),
+        price=Decimal(0),
+        step=Decimal(0),
     )
+    # Figures that no trade can have cover nothing.
+    with suppress(ValidationError):
+        if total.quantity > 0 and total.price > 0:
+            stated = replace(stated, quantity=total.quantity, price=total.price, step=own.step)
+        stated = replace(stated, busted=busted or None)
     for day in own.days:
         request_clearance(connection, _build_note(order, day, stated))
 

@@ -11,7 +11,7 @@ from datetime import date
 from itertools import count
 from typing import Final
 
-from canonical.message import ExecutionNotice, Message
+from canonical.message import ExecutionNotice, Kind, Message
 from node.core.store import decrypted_table
 from node.pipeline.executions.reader import load_execution
 from node.pipeline.executions.records import Execution, read_order
@@ -26,7 +26,7 @@ def choose_reference(connection: sqlite3.Connection, report: Message, execution:
     if not execution.days:
         return report.reference
     for name in _iter_names(report.reference, execution.days[0]):
-        holder = find_holder(connection, report, name)
+        holder = find_holder(connection, report, name, of_any_kind=execution.is_change)
         if holder is None or not _is_other_report(
             report, execution, holder[0], find_record(connection, holder[1])
         ):
@@ -39,15 +39,21 @@ def add_trade_date(exec_id: str, day: date) -> str:
     return f"{exec_id[:_STEM_CHARACTERS]}-{day:%Y%m%d}"
 
 
-def find_holder(connection: sqlite3.Connection, report: Message, name: str) -> tuple[Message, str] | None:
-    """Find the broker's accepted message with a reference, or else the first queued one, with its source."""
+def find_holder(
+    connection: sqlite3.Connection, report: Message, name: str, *, of_any_kind: bool = False
+) -> tuple[Message, str] | None:
+    """Find the broker's accepted message with a reference, or else the first queued one, with its source.
+
+    of_any_kind: a notice or a cancellation, since a change may become either.
+    """
+    kinds = (Kind.EXECUTION_NOTICE, Kind.CANCELLATION) if of_any_kind else (report.kind,)
     broker, investor = report.broker.lei or "", report.investor.lei or ""
     queued = [
         one for one in find_pending(connection, broker, name) if one.messages[0].investor.lei == investor
     ]
     for each in (*decrypted_table.accepted_with(connection, name, broker, investor), *reversed(queued)):
         for one in each.messages:
-            if (one.reference, one.kind) == (name, report.kind):
+            if one.reference == name and one.kind in kinds:
                 return one, each.source
     return None
 
@@ -72,7 +78,7 @@ def _is_other_report(
         return not execution.repeats(record.content, record.sent_on)
     is_other_order = execution.order.has_other_numbers(read_order(holder))
     if not isinstance(report, ExecutionNotice) or not isinstance(holder, ExecutionNotice):
-        return is_other_order
+        return is_other_order or report.kind is not holder.kind
     is_other_day = report.terms.trade_date != holder.terms.trade_date
     if execution.is_change:
         return is_other_order or is_other_day or report.block != holder.block

@@ -38,7 +38,7 @@ def read_execution(
     order = _read_stated_order(directory, broker, report, mapped)
     execution = Execution(
         report.kind,
-        mapped.reference or report.exec_id,
+        mapped.reference,
         _complete(read_order(valid), order) if valid else order,
         tuple(filter(None, days)),
         report.cites,

@@ -14,6 +14,7 @@ from canonical.release.arithmetic import CONTEXT
 from node.pipeline.executions.records import NOTHING, DayCandidate, Execution, OrderDay
 
 _DECIMALS: Final = 10  # of an average that is worked out; every matching version takes as many
+_DIGITS: Final = 18  # of a price
 _ESTIMATE_DECIMALS: Final = 4
 
 
@@ -39,11 +40,8 @@ def add(added: Iterable[Shares], less: Iterable[Shares] = ()) -> Shares:
         signed = [*added, *(Shares(-one.quantity, one.price) for one in less)]
         quantity = sum((one.quantity for one in signed), Decimal(0))
         value = sum((one.quantity * one.price for one in signed), Decimal(0))
-        return (
-            Shares(quantity, round(value / quantity, _DECIMALS))
-            if quantity > 0
-            else Shares(quantity, Decimal(0))
-        )
+        average = value / quantity if quantity > 0 else Decimal(0)
+        return Shares(quantity, round(average, min(_DECIMALS, _DIGITS - 1 - average.adjusted())))
 
 
 def find_day_total(report: Execution, own: OrderDay, others: Sequence[OrderDay]) -> Shares | None:
@@ -55,7 +53,7 @@ def find_day_total(report: Execution, own: OrderDay, others: Sequence[OrderDay])
         return report.total
     rest = _subtract(report.total, _list_totals(own, earlier))
     # CumQty has begun anew, so this is another order with the same numbers.
-    if rest.quantity < (0 if report.kind is ReportKind.END else 1):
+    if rest.price <= 0 and (rest.quantity or report.kind is not ReportKind.END):
         return report.total
     filled = add([own.filled, report.last]) if report.kind is ReportKind.FILL and report.last else own.filled
     return filled if _is_equal(filled, rest, _find_margin(report, own)) else rest
@@ -186,22 +184,15 @@ def _subtract(total: Shares, parts: Sequence[Shares]) -> Shares:
     if not any(one.quantity for one in parts):
         return total
     rest = add([total], parts)
-    decimals = max(_ESTIMATE_DECIMALS, -int(total.price.normalize().as_tuple().exponent))
-    return rest._replace(
-        price=round(
-            rest.price,
-            min(decimals, _DECIMALS),
-        )
-        if rest.quantity > 0
-        else rest.price
-    )
+    decimals = max(_ESTIMATE_DECIMALS, _count_decimals(total.price))
+    return rest._replace(price=round(rest.price, min(decimals, _count_decimals(rest.price))))
 
 
 def _find_margin(report: Execution, own: OrderDay, *, is_coarse: bool = False) -> Decimal:
     """Return by how much the rounding of two averages can move a value. is_coarse: to the decimals shown."""
     totals = [one for one in (report.total, own.total, own.carried) if one is not None and one.quantity]
     step = max(report.step, own.step)
-    shown = (Decimal(1).scaleb(min(int(one.price.normalize().as_tuple().exponent), 0)) for one in totals)
+    shown = (Decimal(1).scaleb(-_count_decimals(one.price)) for one in totals)
     step = max(step, min(shown, default=step)) if is_coarse else step
     return step * sum(one.quantity for one in totals)
 
@@ -209,3 +200,7 @@ def _find_margin(report: Execution, own: OrderDay, *, is_coarse: bool = False) -
 def _is_equal(one: Shares, other: Shares, margin: Decimal) -> bool:
     with localcontext(CONTEXT):
         return one.quantity == other.quantity and abs(one.price - other.price) * one.quantity <= margin
+
+
+def _count_decimals(price: Decimal) -> int:
+    return max(0, -int(price.normalize().as_tuple().exponent))
