@@ -43,6 +43,7 @@ class Cause(Term):
     OTHER_AMOUNT = "other_amount"
     OTHER_ACCOUNT = "other_account"
     REPORT_CHANGED = "report_changed"  # a bust or correction
+    OUTSIDE_ORDER = "outside_order"  # the trade exceeds its order, or has a price beyond those of its fills
     NOTICE_CANCELLED = "notice_cancelled"  # the notice names no execution, so this may be no bust
     REFUSED = "refused"  # the counterparty has refused the firm's request
     OBJECTED = "objected"  # a negative response to the agreed figures
@@ -128,8 +129,10 @@ def _describe_objection(found: Objection) -> Conflict:
 def _describe_uncovered(trade: Trade, found: UncoveredOrder) -> Conflict:
     subject = trade.revisions[-1].subject
     stated = Figures(subject, found.reported) if found.reported is not None else None
-    names = (found.change.changes or "", Figures(subject, total_trade(trade)), stated, (found.by.source,))
-    return Conflict(trade.id, Role.BROKER, Cause.REPORT_CHANGED, Effect.HOLD, found.by.position, *names)
+    cause = Cause.REPORT_CHANGED if found.change.changes else Cause.OUTSIDE_ORDER
+    reference = found.change.changes or found.change.reference
+    names = (reference, Figures(subject, total_trade(trade)), stated, (found.by.source,))
+    return Conflict(trade.id, Role.BROKER, cause, Effect.HOLD, found.by.position, *names)
 
 
 def _rank(conflict: Conflict) -> tuple[int, bool, bool, int]:

@@ -139,8 +139,8 @@ class OrderTotal(Canonical):
     """A working order's CumQty and AvgPx after the report `reference`. The ledger has it in a note.
 
     order: a digest that the order's reports share. orders: the client's numbers for it. changes: the fill
-    that the report busts or corrects. busted: that fill's quantity. time: the report's, as it was sent.
-    step: as in `Line`.
+    that the report busts or corrects; empty if a booking does not fit the order, although no fill has
+    changed. busted: the quantity that the change takes out. time: the report's. step: as in `Line`.
     """
 
     order: str

@@ -1,7 +1,8 @@
 """Find the agreed trades that a working order no longer covers, after a bust or correction of a fill.
 
 For example, 700 shares of an order for 5,000 are filled, and that fill is busted. The broker confirms it all
-the same. Only an order with such a change has totals in the journal, so missing fills prove nothing.
+the same. Only an order with such a change, or with a booking beyond its size or its fills' prices, has
+totals in the journal. So missing fills prove nothing.
 """
 
 from collections.abc import Iterator, Sequence

@@ -77,7 +77,7 @@ class BookKeeper:
                 after = after._replace(is_published=self._check_size(after))
             self._save(PlacedReport(own, after))
         elif (misfit := find_misfit(own, part)) is not None:
-            publish_total(self._connection, own, misfit, own.last)
+            publish_total(self._connection, own, misfit, changes="")
             publish_total(self._connection, own, own.total or NOTHING)  # the rest may still be booked
             self._save(PlacedReport(own, own._replace(is_published=True)))
 
@@ -87,7 +87,7 @@ class BookKeeper:
         lines = [line for one in bookings if one.orders <= {*own.order.client_numbers} for line in one.lines]
         if not lines or (misfit := find_misfit(own, add_lines(lines))) is None:
             return False
-        publish_total(self._connection, own, misfit, own.last)
+        publish_total(self._connection, own, misfit, changes="")
         return True
 
     def _publish(self, report: Execution, before: OrderDay, after: OrderDay, total: Shares) -> bool:

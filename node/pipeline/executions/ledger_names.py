@@ -25,13 +25,13 @@ def choose_reference(connection: sqlite3.Connection, report: Message, execution:
     """Return a report's ExecID, with its trade date if another report has that reference."""
     if not execution.days:
         return report.reference
-    for name in _iter_names(report.reference, execution.days[0]):
-        holder = find_holder(connection, report, name, of_any_kind=execution.is_change)
-        if holder is None or not _is_other_report(
-            report, execution, holder[0], find_record(connection, holder[1])
-        ):
-            break
-    return name
+
+    def is_free(name: str) -> bool:
+        if (holder := find_holder(connection, report, name, of_any_kind=execution.is_change)) is None:
+            return True
+        return not _is_other_report(report, execution, holder[0], find_record(connection, holder[1]))
+
+    return next(filter(is_free, _iter_names(report.reference, execution.days[0])))
 
 
 def add_trade_date(exec_id: str, day: date) -> str:

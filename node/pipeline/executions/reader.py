@@ -28,19 +28,20 @@ def read_execution(
     valid: Message | None,
 ) -> Execution:
     """Read a report as far as it can be read. valid: its message, unless the mapping has problems."""
-    document, days = mapped.document, (mapped.trade_date,) if mapped.trade_date else ()
+    document, day = mapped.document, mapped.trade_date
     sent_on = find_calendar_date(directory, document, report.time) if report.time else None
     # A mapping may take the date from a field of the firm's own.
-    is_dated = report.is_dated or bool(valid and sent_on and days and days != (sent_on,))
-    if report.time and not is_dated:
-        is_open = report.kind is ReportKind.FILL and is_us_night(directory, document, report.time)
-        days = list_session_days(directory, document, report.time) if is_open else days or (sent_on,)
+    is_dated = report.is_dated or bool(valid and sent_on and day and day != sent_on)
+    days = tuple(filter(None, [day if is_dated else day or sent_on]))
+    is_undated_fill = report.kind is ReportKind.FILL and not is_dated
+    if report.time and is_undated_fill and is_us_night(directory, document, report.time):
+        days = list_session_days(directory, document, report.time)
     order = _read_stated_order(directory, broker, report, mapped)
     execution = Execution(
         report.kind,
         mapped.reference,
         _complete(read_order(valid), order) if valid else order,
-        tuple(filter(None, days)),
+        days,
         report.cites,
         is_dated,
         report.time,

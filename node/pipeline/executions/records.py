@@ -187,8 +187,10 @@ def read_order(message: Message) -> Order:
         tuple(one.value for one in message.links if one.kind is kind)
         for kind in (LinkKind.BROKER_ORDER, LinkKind.CLIENT_ORDER)
     )
-    stated = (name_security(terms), terms.side) if terms else ("", None)
-    return Order(message.broker.lei or "", message.investor.lei or "", *stated, numbers, client_numbers)
+    security, side = (name_security(terms), terms.side) if terms else ("", None)
+    return Order(
+        message.broker.lei or "", message.investor.lei or "", security, side, numbers, client_numbers
+    )
 
 
 def open_day(order: Order, days: tuple[date, ...], exec_id: str = "") -> OrderDay:

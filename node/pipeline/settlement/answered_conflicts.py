@@ -89,6 +89,8 @@ def list_unanswered(
 
 def mark_conflict(conflict: Conflict) -> str:
     """Name a conflict within its trade. Answers on the ledger have this, so it must never change."""
+    if conflict.cause is Cause.OUTSIDE_ORDER:  # a node of 0.10.0 reads its note as a change of no fill
+        conflict = conflict._replace(cause=Cause.REPORT_CHANGED, reference="")
     parts = (conflict.firm.value, conflict.cause.value, str(conflict.position), conflict.reference)
     text = "\n".join((*parts, conflict.agreed.line.fund, *conflict.sources))
     return base64.b32encode(hashlib.sha256(text.encode()).digest()).decode()[:_MARK_CHARACTERS]

@@ -117,6 +117,10 @@ async def test_a_part_has_the_price_of_its_fills(tmp_path, price, instructed):
         await desks.send(BROKER, "8", *FILLS)
         await desks.state(BROKER, "AS", "S", block=block, order="O1")
         await desks.state(INVESTOR, "J", "J", block=block, order="O1")
+        titles = [one.title.en for one in desks.queue(BROKER) if one.conflict]
+        assert ["has a price outside those of its fills" in one for one in titles] == [True] * (
+            not instructed
+        )
         assert list_instructed(desks) == instructed
 
 
