@@ -425,8 +425,9 @@ def list_recent_currencies(connection: sqlite3.Connection, institution: str, lim
 
 
 def find_sources(connection: sqlite3.Connection, name: str) -> list[str]:
-    """Return the sources of the messages with a reference or its short form."""
-    query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"
+    """Return the sources of the messages with a reference or its short form, and of its later, dated uses."""
+    query = """SELECT source FROM reference JOIN said USING (position)
+        WHERE reference = ?1 OR short = ?1 OR reference > ?1 || '(2' AND reference < ?1 || '(3'"""
     statement = declare(query, "reference said", reference=1, alias=1)
     return [source for (source,) in fetch_all(connection, statement, name)]
 

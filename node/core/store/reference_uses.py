@@ -48,6 +48,12 @@ def list_accepted(
     return fetch_all(connection, statement, reference, author, viewer, dated)
 
 
+def list_authors(connection: sqlite3.Connection, recipient: str, reference: str) -> list[str]:
+    """List the firms that have used a reference with a recipient, in a trade that is not archived."""
+    query = f"SELECT DISTINCT sender FROM reference WHERE {_IS_NAMESAKE} AND counterparty = ?2"  # noqa: S608 - constants
+    return [sender for (sender,) in fetch_all(connection, declare(query, "reference"), reference, recipient)]
+
+
 def find_latest(
     connection: sqlite3.Connection, author: str, counterparty: str, names: Sequence[str]
 ) -> list[tuple[str, int]]:

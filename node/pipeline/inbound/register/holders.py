@@ -95,6 +95,10 @@ class HolderReader:
             live = reference_uses.list_accepted(self._connection, author, viewer, reference, None)
             return [*live, (reference, "", None)]
 
+    def list_authors(self, reference: str) -> list[str]:
+        """List the counterparties that have used a reference with this client's firm."""
+        return reference_uses.list_authors(self._connection, self._own.lei, reference)
+
     def find_latest(self, counterparty: str, names: Sequence[str]) -> dict[str, Holder]:
         """Find the latest unarchived holder of each of the firm's names, as they are on the ledger."""
         own, found = self._own.lei, dict[str, Holder]()

@@ -82,11 +82,11 @@ class MessageNamer:
         self._names = Names(counterparty=claim.trade.counterparty)
         self._about: list[Holder] = []  # the holders of its own trade, whose names its funds and links keep
 
-    def name_all(self, partners: Callable[[], Iterable[str]]) -> Names:
+    def name_all(self) -> Names:
         """Resolve the citations first: a cancellation or response takes its trade date from them."""
         claim, names = self._claim, self._names
         for reference in claim.answered:
-            self._resolve_answered(reference, [names.counterparty] if names.counterparty else partners())
+            self._resolve_answered(reference)
         for reference in claim.changed:
             self._resolve_changed(reference)
         self._claim = replace(
@@ -117,13 +117,12 @@ class MessageNamer:
         """The date in a new name. Without a trade date, any will do that gives a free name."""
         return self._trade_date or datetime.fromtimestamp(epoch_microseconds() // 1_000_000, UTC).date()
 
-    def _resolve_answered(self, text: str, authors: Iterable[str]) -> None:
-        day, stem = self._claim.trade.trade_date, remove_date(text)
-        if text != stem or self._is_resolved:  # the name of a copy
-            holders = [one for author in authors for one in self._reader.list_submitted(author, stem, day)]
-            self._about += [one for one in holders if one.name == text]
-            return
-        holders = [one for author in authors for one in self._reader.list_submitted(author, text, day)]
+    def _resolve_answered(self, text: str) -> None:
+        day, stem, other = self._claim.trade.trade_date, remove_date(text), self._names.counterparty
+        authors = [other] if other else self._reader.list_authors(stem)
+        holders = [one for author in authors for one in self._reader.list_submitted(author, stem, day)]
+        if text != stem or self._is_resolved:  # the name in a copy, which several counterparties may have
+            holders = [one for one in holders if one.name == text]
         if holders := [one for one in holders if is_citable(one) and not one.claim.answered]:
             self._take(text, choose_answered(self._claim, holders), self._names.answered, is_response=True)
 

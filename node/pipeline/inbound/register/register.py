@@ -152,7 +152,7 @@ class ReferenceRegister:
             repeated = self._read_again(client, raw, ready.name, ready.source)
             claim = replace(claim, trade=replace(repeated, counterparty=claim.trade.counterparty))
         namer = self._open(connection, client, claim, is_resolved=raw is None)
-        names = namer.name_all(tuple)
+        names = namer.name_all()
         named = ready if names.is_plain else rename_submission(ready, names)
         named = rename_mentions(named, namer.name_mention)
         if not names.doubts:
@@ -174,9 +174,7 @@ class ReferenceRegister:
             (reply.answer.to[0].reference, *claim.own, *(one.key for one in claim.trade.funds))
         )
         claim = _with_rows(_with_stances(replace(claim, own=tuple(filter(None, own))), stances), reply.echo)
-        names = self._open(connection, client, claim, is_resolved=is_resolved).name_all(
-            self._list_partners(client)
-        )
+        names = self._open(connection, client, claim, is_resolved=is_resolved).name_all()
         named = reply if names.is_plain else rename_reply(outlined, names)
         if doubts := [one for one in names.doubts if not one.moves_date]:
             named = hold_trades(named, _spread(stances, names, doubts))
@@ -188,7 +186,7 @@ class ReferenceRegister:
         claim = _with_stances(
             Claim(self._read_again(client, raw, status.name, status.source)), status.objections
         )
-        names = self._open(connection, client, claim).name_all(self._list_partners(client))
+        names = self._open(connection, client, claim).name_all()
         return NamedItem(status._replace(objections=_spread(status.objections, names, names.doubts)))
 
     def _name_native(
@@ -197,7 +195,7 @@ class ReferenceRegister:
         """Name a part, or a message without a counterparty. The submission that it becomes is named again."""
         mapping, mapped = client.mapping(item.name), self._parts.read_alone(client, item).mapped
         claim = self._read_native(client, item, mapped)
-        names = self._open(connection, client, claim).name_all(self._list_partners(client))
+        names = self._open(connection, client, claim).name_all()
         self._counterparties[item.source] = names.counterparty
         if client.is_part(item.name, item.decoded):
             self._avoid_stale_set(connection, client, item, claim, names)
@@ -280,9 +278,7 @@ class ReferenceRegister:
         if client.cites_own_message(item.name, item.decoded):
             mapped = self._parser().check(client, item.name, (item.decoded,), item.source).mapped
             claim = replace(self._read_stated(client, mapped), own=(), links=())
-            names = MessageNamer(self._get_reader(connection, client), client, claim, lambda _: ()).name_all(
-                tuple
-            )
+            names = MessageNamer(self._get_reader(connection, client), client, claim, lambda _: ()).name_all()
             # A holder has come since. Under a name that none has, the matching rejects the change.
             names.changed |= {
                 one.reference: add_date(one.reference, date.max.replace(year=2099)) for one in names.doubts
@@ -302,9 +298,6 @@ class ReferenceRegister:
         if client.name not in self._readers:
             self._readers[client.name] = HolderReader(connection, client)
         return self._readers[client.name]
-
-    def _list_partners(self, client: Client) -> Callable[[], tuple[str, ...]]:
-        return partial(self._parser().partners, client.institution)
 
     def _iter_held(self, connection: sqlite3.Connection, client: Client, reference: str) -> Iterator[Holder]:
         """Yield the client's held parts with a reference, and the first part of each set with that key."""

@@ -15,7 +15,7 @@ from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.message_state import list_rejected
 from node.pipeline.history.references import ResolvedReference, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
-from node.pipeline.inbound.steps.cumulative_reports import find_changed_notice
+from node.pipeline.inbound.steps.execution_reports import find_changed_notice
 from node.pipeline.inbound.unknown_codes.relations import (
     is_later_report,
     is_resend,
