@@ -21,6 +21,7 @@ from canonical.message import AllocationInstruction, AllocationResponse, BlockRe
 from canonical.trade import Side
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.partial_amounts import LONE_NETS
+from node.pipeline.terms.security_lookup import get_currency
 from node.pipeline.terms.stated_codes import list_stated_codes
 
 CONTROL: Final = "@control"
@@ -28,13 +29,14 @@ CONTROL: Final = "@control"
 RELATED: Final = "@related"
 """The canonical place, in a mapping, of a reference that may or may not name the same trade's message."""
 _REFUSALS: Final = "refusals"
+_PLACES: Final = ("venue", "listing_market", "market_country")
 
 
 class ControlValues(BaseModel, frozen=True):
     """The values that a message states beside its canonical fields.
 
     cited: a new message's values in the place where a correction names its original. related: see RELATED.
-    isin, side, trade_date: as a cancellation repeats them.
+    isin, side, trade_date, currency, places: as a cancellation repeats them. places: by the name in `Terms`.
     unknown_security: the code in a bust, if it identifies no security.
     nets: an allocation's lone net amounts, by fund.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
@@ -45,6 +47,8 @@ class ControlValues(BaseModel, frozen=True):
     isin: str | None = None
     side: Side | None = None
     trade_date: date | None = None
+    currency: str = ""
+    places: dict[str, str] = {}
     unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
     listed: tuple[str, ...] = ()
@@ -86,6 +90,8 @@ def _read_repeated_terms(directory: MasterDataIndex, mapped: MappingResult) -> C
         isin=directory.find_isin(terms) or None,
         side=side if side in list(Side) else None,
         trade_date=mapped.trade_date,
+        currency=get_currency(mapped.document),
+        places={name: terms[name] for name in _PLACES if terms.get(name)},
     )
 
 
