@@ -48,6 +48,17 @@ def list_accepted(
     return fetch_all(connection, statement, reference, author, viewer, dated)
 
 
+def list_later_reports(
+    connection: sqlite3.Connection, broker: str, investor: str, exec_id: str
+) -> list[tuple[str, int]]:
+    """List name and position of the live notices whose ExecID has got a date, as in E1-20270803."""
+    query = f"""SELECT reference, MAX(position) FROM reference
+        WHERE reference > ?1 || '-2' AND reference < ?1 || '-3' AND sender = ?2 AND counterparty = ?3
+        AND substr(reference, length(?1) + 2) GLOB '{"[0-9]" * 8}*' AND kind = '{Kind.EXECUTION_NOTICE.value}'
+        AND {_IS_ACCEPTED} GROUP BY 1 ORDER BY 2 DESC"""  # noqa: S608 - constants
+    return fetch_all(connection, declare(query, "reference outcome"), exec_id, broker, investor)
+
+
 def list_authors(connection: sqlite3.Connection, recipient: str, reference: str) -> list[str]:
     """List the firms that have used a reference with a recipient, in a trade that is not archived."""
     query = f"SELECT DISTINCT sender FROM reference WHERE {_IS_NAMESAKE} AND counterparty = ?2"  # noqa: S608 - constants

@@ -16,7 +16,6 @@ References:
     dated_names             the name on the ledger of a reference that recurs
     references              resolves such a name to the state and the successor of its message
     by_reference, versions  a firm's earlier submissions by reference; the versions of one trade
-    executions              the execution reports that a recurring ExecID may mean
     own_references          a party's own reference for a trade
     short_references        resolves short aliases of long references
     withdrawal_copies       the references of the cancellations with which copies of replacements begin

@@ -210,17 +210,6 @@ def list_echoes(connection: sqlite3.Connection, source: str) -> list[dict[str, s
     return [json.loads(echo) for (echo,) in fetch_all(connection, statement, source)]
 
 
-def list_recent_echoes(
-    connection: sqlite3.Connection, client: str, reference: str, key: str, since: int
-) -> list[str]:
-    """List one echoed field of the recorded messages since a time in microseconds, the latest first."""
-    query = """SELECT echo FROM submission CROSS JOIN raw ON raw.id = submission.raw
-        WHERE submission.client = ? AND reference = ? AND reference <> '' AND fate = 'recorded'
-        AND received >= ? ORDER BY received DESC"""
-    rows = fetch_all(connection, declare(query, "submission raw"), client, reference, since)
-    return [found for (echo,) in rows if (found := json.loads(echo).get(key))]
-
-
 def find_state(connection: sqlite3.Connection, source: str, client: str) -> MessageState:
     """Return the state of a client's message. One that waits has none yet."""
     query = "SELECT fate FROM submission WHERE source = ? AND client = ?"

@@ -18,7 +18,7 @@ from canonical.submission import Submission
 from node.core.store import decrypted_table, outcome_table
 
 _GENERATED: Final = re.compile(r"P[A-Z2-7]{13}[A-Z0-9]{2}")  # see node.workflow.trade_actions.offers
-_DATED: Final = re.compile(r"-\d{8}(-\d+)?$")  # see node.pipeline.inbound.steps.execution_ids
+_DATED: Final = re.compile(r"-\d{8}(-\d+)?$")  # see node.pipeline.executions.ledger_names
 _OWN: Final = "@own_references"  # echo key: the sender's references by the generated ones, as JSON
 
 

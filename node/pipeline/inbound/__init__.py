@@ -29,7 +29,6 @@ Deciding and storing:
     stored_sources                    gives a table's trades the sources under which the store knows them
     keyed_changes, stopped_rows       apply rows that have keys, or say which of them are stopped
     objections                        publishes that a rejected message says no to an earlier one
-    working_orders                    publishes an order's totals after a bust or correction of a fill
     steps                             rewrites that interpret a message in the light of earlier ones
 
 Messages that have stopped:

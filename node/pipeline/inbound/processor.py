@@ -65,12 +65,12 @@ from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.citations import record_dropped_link
 from node.pipeline.inbound.steps.correction import cancel_recorded, list_cancelled_rejections
 from node.pipeline.inbound.steps.counterparty import (
-    blame_unknown_reference,
     find_counterparty,
+    read_change,
 )
 from node.pipeline.inbound.steps.execution_reports import ExecutionIntake
 from node.pipeline.inbound.steps.link_changes import address_cancellation
-from node.pipeline.inbound.steps.rewrite_types import Doubt, Recorded, Repeat, RewriteContext
+from node.pipeline.inbound.steps.rewrite_types import Doubt, LocalRecord, Repeat, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.inbound.steps.traits import may_be_renamed
 from node.pipeline.inbound.stopped_rows import mention_stopped_rows
@@ -348,6 +348,8 @@ class MessageProcessor:
             case UnchangedSubmission():
                 queue_submission(connection, item.plaintext, item.sender, *item.parties)
                 record_item(connection, raw, item, MessageState.UNDER_WAY)
+                if item.sender == item.parties[0]:
+                    self._open_executions(connection, client).take_queued(raw, item.parse())
                 return "ordered"
             case ParsedSubmission() if not self._accepts():
                 reply = reject_valid_message(client, item, _NO_ROOM)
@@ -420,7 +422,7 @@ class MessageProcessor:
         )
         self._open_executions(connection, client).take_rewritten(raw, ready, meant)
         match meant:
-            case Repeat() | Recorded():
+            case Repeat() | LocalRecord():
                 return ANSWERED
             case Doubt(problem, between):
                 reply = hold_trades(reject_valid_message(client, ready, problem), between)
@@ -496,14 +498,7 @@ class MessageProcessor:
         if client.is_part(item.name, item.decoded):
             taken = self._gathering.take(connection, client, raw.id, number, item)
             return self._keep_taken(connection, raw, taken)
-        found = find_counterparty(connection, client.institution, mapping, item.decoded, cited=cited)
-        lei, parts = found.lei if found is not None else None, (item.decoded,)
-        checked = self._parser().check(client, item.name, parts, item.source, counterparty=lei)
-        if found is None:
-            problems = blame_unknown_reference(mapping, item.decoded, client.institution, checked.problems)
-            checked = replace(checked, problems=problems)
-        read = self._parser().build_item(client, item.name, parts, item.source, checked)
-        return self._keep_all(connection, raw, list(read))
+        return self._keep_all(connection, raw, read_change(connection, self._parser(), client, item, cited))
 
     def _keep_all(self, connection: sqlite3.Connection, raw: StoredArrival, items: list[Item]) -> str:
         states = [self._process_made(connection, raw, number, item) for number, item in enumerate(items)]

@@ -16,7 +16,8 @@ Checks that can hold an instruction:
     checks, holds                         the one list of checks; the held messages with their reasons
     release_gate, party_check             the parties' own messages must prove figures, parties and conditions
     conflicts, answered_conflicts         a firm's own message contradicts the trade; the firm's answer
-    position_check, rebookings            the position rule, and the instructions that a trade may rebook
+    position_check, rebookings,           the position rule, and the instructions that a trade may rebook
+    contested_trades
     advance_answers                       "is this a further trade?", as answered with the affirmation
     correction_check                      a correction still waits for an unknown code
     guest_details                         the details differ from a guest's approved SSI

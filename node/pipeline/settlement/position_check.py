@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial
+from itertools import chain
 
 from canonical.contracts.facade import (
     CONSENT_KINDS,
@@ -73,6 +74,7 @@ from node.pipeline.history.agreed_trades import load_agreed, load_last_revision
 from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.trade_names import list_agreed_sources, name_trade
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.settlement.contested_trades import iter_contested
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.final_results import (
     awaits_trust_bank,
@@ -172,9 +174,14 @@ class PositionCheck:
         # The other trades stand. This one may duplicate any that it is not proved distinct from, until the
         # party that could have proved it says otherwise.
         always_asked = new.role if asks_always else None
-        for role, other in _list_unproved(others, manual, proof, always_asked):
-            if role is not always_asked and _is_proved_by_old_allocation(connection, result, proof, other):
-                continue
+        unproved = (
+            (role, other)
+            for role, other in _list_unproved(others, manual, proof, always_asked)
+            if role is always_asked or not _is_proved_by_old_allocation(connection, result, proof, other)
+        )
+        # No proof counts beside a trade that a firm has tried in vain to cancel: this may be its rebooking.
+        contested = iter_contested(connection, self._network_state, result, new, funds)
+        for role, other in chain(unproved, contested):
             if finding := self._ask_about(connection, result, new, role, other):
                 return [finding]
         return []

@@ -38,7 +38,7 @@ from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.pending_submissions import has_pending_cancellation, iter_pending_submissions
 from node.pipeline.inbound.steps.consent import is_consent
-from node.pipeline.inbound.steps.rewrite_types import Recorded, Repeat, RewriteContext
+from node.pipeline.inbound.steps.rewrite_types import LocalRecord, Repeat, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -110,7 +110,7 @@ def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes])
                     RewriteContext(connection, client, item, parser, lambda _: False, books)
                 )
                 # A message that would be rejected now may be accepted in a moment.
-                if not isinstance(meant, Repeat | Recorded):
+                if not isinstance(meant, Repeat | LocalRecord):
                     groups.append((meant if isinstance(meant, Submission) else item.submission).messages)
             elif not isinstance(item, DirectReply):
                 yield UNKNOWN_EFFECT

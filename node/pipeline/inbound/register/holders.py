@@ -95,6 +95,13 @@ class HolderReader:
             live = reference_uses.list_accepted(self._connection, author, viewer, reference, None)
             return [*live, (reference, "", None)]
 
+    def list_later_reports(self, broker: str, exec_id: str) -> list[Holder]:
+        """List the reports that the book of executions has renamed, because their ExecID has recurred."""
+        if self._own.role is Role.BROKER:
+            return []
+        found = reference_uses.list_later_reports(self._connection, broker, self._own.lei, exec_id)
+        return [self._build(name, *self._load(position)) for name, position in found[:RECENT_USES_MAX]]
+
     def list_authors(self, reference: str) -> list[str]:
         """List the counterparties that have used a reference with this client's firm."""
         return reference_uses.list_authors(self._connection, self._own.lei, reference)

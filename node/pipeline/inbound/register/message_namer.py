@@ -123,6 +123,8 @@ class MessageNamer:
         holders = [one for author in authors for one in self._reader.list_submitted(author, stem, day)]
         if text != stem or self._is_resolved:  # the name in a copy, which several counterparties may have
             holders = [one for one in holders if one.name == text]
+        elif any(Kind.EXECUTION_NOTICE in one.claim.trade.kinds for one in holders):
+            holders += (one for author in authors for one in self._reader.list_later_reports(author, text))
         if holders := [one for one in holders if is_citable(one) and not one.claim.answered]:
             self._take(text, choose_answered(self._claim, holders), self._names.answered, is_response=True)
 

@@ -38,12 +38,7 @@ Corrections and later reports:
     earlier_names           keeps a replaced message's references that the counterparty still uses
     voided_allocations      lets a new allocation succeed the mismatched one that its answer has voided
     order_blocks            reads both firms' blocks of an order, including those in the outbox
-    execution_reports       takes execution reports through the book of executions
-    cumulative_reports      cumulative execution reports, each replacing the previous one
-    execution_ids           tells execution reports apart whose ExecID recurs on another day
-    cited_executions        rejects a bust or correction that misses the execution that it cites
-    late_reports            keeps the time of a correction or "done for day" from dating its trade
-    earlier_formats         takes the order format from an order's earlier reports
+    execution_reports       turns the book's verdict on a report into a submission or a rejection
 
 Settlement details:
     stated_places           tells the counterparty's place of settlement from the sender's

@@ -22,6 +22,8 @@ from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.history.by_reference import find_pending_messages
 from node.pipeline.history.references import resolve_sent
@@ -87,6 +89,19 @@ def find_counterparty(
         if found:
             return None
     return None
+
+
+def read_change(
+    connection: sqlite3.Connection, parser: MessageParser, client: Client, item: UnresolvedMessage, cited: str
+) -> list[Item]:
+    """Read a message that may leave its counterparty to the own message that it cites."""
+    mapping, parts = client.mapping(item.name), (item.decoded,)
+    found = find_counterparty(connection, client.institution, mapping, item.decoded, cited=cited)
+    checked = parser.check(client, item.name, parts, item.source, counterparty=found.lei if found else None)
+    if found is None:
+        problems = blame_unknown_reference(mapping, item.decoded, client.institution, checked.problems)
+        checked = replace(checked, problems=problems)
+    return [*parser.build_item(client, item.name, parts, item.source, checked)]
 
 
 def _counterparty_by_trade(

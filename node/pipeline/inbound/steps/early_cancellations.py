@@ -6,18 +6,18 @@ from canonical.submission import Submission
 from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.part_records import extract_cancellation
 from node.pipeline.inbound.steps.correction import resolve_target
-from node.pipeline.inbound.steps.rewrite_types import Recorded, RewriteContext
+from node.pipeline.inbound.steps.rewrite_types import LocalRecord, RewriteContext
 from node.pipeline.tables.identity import IDENTITY
 
 
-def cancel_unsubmitted(sent: RewriteContext, submission: Submission) -> Submission | Recorded:
+def cancel_unsubmitted(sent: RewriteContext, submission: Submission) -> Submission | LocalRecord:
     """End the route of a submission that has cancelled an unsubmitted message."""
     ready = replace(sent.ready, submission=submission) if IDENTITY in sent.ready.echo else sent.ready
     if (asked := extract_cancellation(ready, sent.client.institution.role)) is None:
         return submission
     cited = resolve_target(sent.connection, sent.client, asked.cancels, sent.parser)
     return (
-        Recorded("it has cancelled a message that was still at the node")
+        LocalRecord("it has cancelled a message that was still at the node")
         if requires(Action.SUPERSEDE, Intent.CANCELLATION, cited) and sent.take_back(asked)
         else submission
     )

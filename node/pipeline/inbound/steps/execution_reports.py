@@ -48,7 +48,13 @@ from node.pipeline.executions.placement import (
 )
 from node.pipeline.executions.reader import load_execution, read_notice
 from node.pipeline.executions.records import NOTHING, Execution, OrderDay, read_order
-from node.pipeline.inbound.steps.rewrite_types import Doubt, Recorded, Repeat, RewriteContext, RewriteResult
+from node.pipeline.inbound.steps.rewrite_types import (
+    Doubt,
+    LocalRecord,
+    Repeat,
+    RewriteContext,
+    RewriteResult,
+)
 from node.pipeline.terms.order_formats import choose_format, find_priced_formats, overrides
 
 _NAMED_MAX: Final = 12
@@ -94,7 +100,7 @@ def place_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
         return replace(reject_valid_message(sent.client, sent.ready, problem), objections=())
     match verdict := place_in_book(connection, execution):
         case RecordedReport(reason):
-            return Recorded(reason)
+            return LocalRecord(reason)
         case DoubtfulReport():
             return Doubt(_describe_doubt(execution, verdict), tuple(_list_held(connection, verdict.between)))
         case RepeatedReport(own) if own.last != execution.exec_id:
@@ -150,7 +156,7 @@ def _with_report(submission: Submission, report: Message) -> Submission:
 
 def _submit_day(
     sent: RewriteContext, report: ExecutionNotice | Cancellation, execution: Execution, placed: PlacedReport
-) -> ExecutionNotice | Cancellation | Repeat | Recorded | Doubt:
+) -> ExecutionNotice | Cancellation | Repeat | LocalRecord | Doubt:
     """Return the message that gives an order's day its new total on the ledger, if it needs one."""
     connection, own, total = sent.connection, placed.after, placed.after.total or NOTHING
     before = find_day_notice(connection, placed.before)
@@ -159,7 +165,7 @@ def _submit_day(
             return Doubt(problem, ())
     if isinstance(report, Cancellation) or not total.quantity:
         if before is None:
-            return Recorded("its order has no notice")
+            return LocalRecord("its order has no notice")
         links = own.order.links if isinstance(report, ExecutionNotice) else _join_links(report, own)
         void = Cancellation(
             reference=report.reference,
@@ -170,7 +176,7 @@ def _submit_day(
         return replace(void, links=links, remarks=report.remarks)
     # A later report ends the day. An earlier day that has never ended is booked without a notice.
     if before is None and execution.is_change and not (execution.has_ended and own.days == execution.days):
-        return Recorded("its order has no notice")
+        return LocalRecord("its order has no notice")
     notice = _with_format(sent, _restate(report, execution, own, before), execution, own, before)
     if before is None:
         return notice
@@ -333,7 +339,7 @@ class ExecutionIntake:
             or not (keeper := self._open_book(raw))
         ):
             return
-        if isinstance(result, Repeat | Recorded):
+        if isinstance(result, Repeat | LocalRecord):
             keeper.enter(execution, is_notice=isinstance(result, Repeat))
         elif isinstance(result, Submission):
             report = result.messages[0]

@@ -40,7 +40,7 @@ class Repeat:
 
 
 @dataclass(frozen=True, slots=True)
-class Recorded:
+class LocalRecord:
     """The message has had its effect at this node, and needs nothing on the ledger."""
 
     reason: str
@@ -57,7 +57,7 @@ class Doubt:
     between: tuple[Stance, ...]
 
 
-RewriteResult: TypeAlias = Submission | Repeat | Recorded | Doubt | Problem | DirectReply
+RewriteResult: TypeAlias = Submission | Repeat | LocalRecord | Doubt | Problem | DirectReply
 """The submission as it is placed, or the named end of its route. A `Problem` rejects it."""
 
 RewriteFunction: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]

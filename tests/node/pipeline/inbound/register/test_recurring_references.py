@@ -13,9 +13,11 @@ from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, founded
 from scenes.nodes.scene import in_folder, running
 from scenes.settlement.custodians import custodian_settings
+from scenes.settlement.instructed_custodians import status
 from scenes.settlement.settlement_views import confirmation
 from scenes.stores.archiving import Archiver
-from scenes.trading.two_days import FUND, TRADES, list_instructed, list_rejected
+from scenes.trading import two_days
+from scenes.trading.two_days import FUND, TRADES, list_instructed, list_rejected, report
 from simulated_desks import DESK_CLIENTS
 
 from adapters.clock import epoch_microseconds
@@ -153,6 +155,38 @@ async def test_a_cancellation_with_yesterdays_very_bytes_holds_todays_trade(tmp_
             days.pass_night()
         await days.say(BROKER, "AS", FRIDAY)
         assert (list_instructed(days), len(list_rejected(days))) == ([], 1)
+
+
+@pytest.mark.parametrize("is_cancelled", [True, False], ids=["after a cancellation in doubt", "without one"])
+async def test_a_rebooking_is_not_instructed_beside_the_trade_that_it_may_replace(tmp_path, is_cancelled):
+    kinds = ("setr", "setr")
+    async with open_days(tmp_path) as days:
+        await days.book(kinds, THURSDAY)
+        days.pass_night()
+        await days.book(kinds, FRIDAY)
+        if is_cancelled:
+            await days.book(kinds, THURSDAY, "2", action=CANCEL, earlier="1")
+        await days.book(kinds, replace(THURSDAY, funds={FUND: 500}), "3", block_id="K3")
+        assert list_instructed(days) == ([300, 700] if is_cancelled else [300, 500, 700])
+        if is_cancelled:
+            await days.book(kinds, THURSDAY, "4", action=CANCEL, earlier="1(20261119)")
+            for client in ("broker-custodian", "manager-custodian"):
+                name = re.search(r"SEME//(\w+)", days.node.link.to(client)[0].raw.decode())[1]
+                await days.node.arrives(client, status(name, "IPRC//CAND"))
+            await days.scene.settled()
+            assert (list_instructed(days), list_instructed(days, "CANC")) == ([300, 500, 700], [700])
+
+
+async def test_a_response_to_a_recurring_exec_id_means_its_own_days_report(tmp_path):
+    async with open_days(tmp_path) as days:
+        await days.send(BROKER, "8", report(two_days.THURSDAY))
+        days.pass_night()
+        await days.send(BROKER, "8", report(two_days.FRIDAY))
+        await days.send(INVESTOR, "AT", write_acceptance("AT", INVESTOR, "", "E1", "20261120"))
+        query = (
+            "SELECT expand(submission) ->> '$.messages[0].answers' FROM said ORDER BY position DESC LIMIT 1"
+        )
+        assert (days.node.rows(query), list_rejected(days)) == ([("E1-20261120",)], [])
 
 
 @pytest.mark.parametrize("action", [CANCEL, REPLACE])
