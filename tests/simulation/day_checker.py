@@ -6,7 +6,7 @@ correction. Within a burst an instruction may cross a change, so it then only ha
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
@@ -177,3 +177,20 @@ def differs_in_burst(single: Trade, burst: Trade) -> bool:
     is_withheld = burst.is_held and together < one_by_one
     is_left_to_person = single.may_be_shown and burst.may_be_shown
     return bool(single.faults or burst.faults) or not (is_withheld or is_left_to_person)
+
+
+def list_burst_differences(pairs: Sequence[tuple[Trade, Trade]]) -> list[Trade]:
+    """List the trades of a story that `differs_in_burst`, except for a consequence of an allowed difference.
+
+    An instruction that had rightly left, and is then to be changed, holds whatever may be its rebooking. In the
+    burst it has never left, so that trade goes. One by one it must be visibly held, and have no fault.
+    """
+    allowed = (pair for pair in pairs if not differs_in_burst(*pair))
+    has_left_early = any(
+        Counter(single.live.values()) - Counter(burst.live.values()) for single, burst in allowed
+    )
+    return [
+        single
+        for single, burst in pairs
+        if differs_in_burst(single, burst) and (not has_left_early or differs_in_burst(burst, single))
+    ]

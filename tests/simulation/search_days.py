@@ -20,6 +20,7 @@ the ledger orders nothing. Nobody answers a queue item. The command fails unless
 2. Both plays end with the same live instructions, whatever was cancelled on the
    way. They may differ only for a trade without a failure that has a queue item
    in both, or whose instructions the burst visibly holds for a later message.
+   If those have left one by one, they may visibly hold another trade there.
 
 A trade is sound if both firms book its true figures, and follow each change. It
 is touched if, in either play, one of its messages is rejected, it has a queue
@@ -38,7 +39,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, groupby
 from typing import NamedTuple
 
-from day_checker import Fault, Trade, differs_in_burst
+from day_checker import Fault, Trade, list_burst_differences
 from day_habits import HABITS, DayHabits, draw_day_habits
 from day_story import DayStory
 from simulation import simulate
@@ -72,7 +73,7 @@ class DayVerdict(NamedTuple):
     def faults(self) -> list[Fault]:
         """The failures of its trades, in either play."""
         found = {fault for trade in chain(*self.pairs) for fault in trade.faults}
-        found |= {Fault.BURST for pair in self.pairs if differs_in_burst(*pair)}
+        found |= {Fault.BURST for _ in list_burst_differences(self.pairs)}
         return [one for one in Fault if one in found]
 
     def count(self) -> Counter[str]:
@@ -140,7 +141,7 @@ def format_story(verdict: DayVerdict) -> str:
             lines += (f"{trade.name} has the outdated {one}" for one in trade.outdated.elements())
             lines += (f"{trade.name} lacks {one}" for one in trade.missing.elements())
         lines.append("")
-    lines += (f"{one.name} is {Fault.BURST}" for one, burst in verdict.pairs if differs_in_burst(one, burst))
+    lines += (f"{one.name} is {Fault.BURST}" for one in list_burst_differences(verdict.pairs))
     return "\n".join([*lines, str(verdict)]).replace(verdict.single.habits.desks.tag, "")
 
 

@@ -4,12 +4,13 @@
 """
 
 import re
+from collections import Counter
 from dataclasses import replace
 from datetime import date
 
 import pytest
 import search_days
-from day_checker import Fault, Item, Trade, differs_in_burst, list_lines
+from day_checker import Fault, Item, Trade, differs_in_burst, list_burst_differences, list_lines
 from day_desks import DAYS
 from day_habits import HABITS, draw_day_habits
 from day_story import DayStory
@@ -120,6 +121,28 @@ def test_a_burst_may_only_hold_what_had_rightly_left():
     void = open_trade(OLD, items=[ITEM])
     void.faults.add(Fault.VOID)
     assert differs_in_burst(broken, void)
+
+
+def test_only_an_instruction_that_had_rightly_left_may_hold_another_trade_one_by_one():
+    held, sent = open_trade(items=[ITEM._replace(cause="settlement")]), open_trade(NEW)
+    left_early = open_trade(OLD, items=[ITEM]), open_trade(items=[ITEM])
+    assert list_burst_differences([left_early, (held, sent)]) == []
+    assert list_burst_differences([(sent, sent), (held, sent)]) == [held]
+    assert len(list_burst_differences([left_early, (open_trade(items=[ITEM]), sent)])) == 1
+
+
+GATE_SEEDS = range(2000, 2050)
+
+
+@pytest.mark.heavy
+def test_stories_with_every_habit_keep_both_properties():
+    stories = [draw_day_habits(number) for number in GATE_SEEDS]
+    assert {name for one in stories for name in one.awkward} == HABITS.keys()
+    verdicts = search_days.play_days(stories)
+    for one in verdicts:
+        assert not one.faults, search_days.format_story(one)
+    counts = sum((one.count() for one in verdicts), Counter())
+    assert counts["touched"] <= counts["sound"] // 10
 
 
 def list_messages(number: int, only: dict[str, str] | None = None) -> list[bytes]:

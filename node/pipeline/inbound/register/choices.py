@@ -163,9 +163,14 @@ def choose_answered(response: Claim, holders: Sequence[Holder]) -> OneHolder | U
     if (day := response.trade.trade_date) is not None:
         fitting = [one for one in fitting if one.has_date(day)]
     fitting = _narrow(fitting, lambda one: one.is_live())
-    # A second acceptance would add nothing, whereas a rejection may take back an acceptance.
-    if response.is_acceptance:
-        fitting = _narrow(fitting, lambda one: not one.is_accepted())
+    if response.is_acceptance and fitting[1:]:
+        awaiting = [one for one in fitting if not one.is_accepted()]
+        # It adds nothing to any of them. It may be a resend, which only the first use can have had.
+        if not awaiting:
+            return OneHolder(min(fitting, key=lambda one: one.name))
+        # A second acceptance is no use. But a dated one has no reference, so it may be an unseen resend.
+        if day is None:
+            fitting = awaiting
     return OneHolder(fitting[0]) if len(fitting) == 1 else Unclear(tuple(fitting or holders))
 
 

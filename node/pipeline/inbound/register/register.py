@@ -206,6 +206,8 @@ class ReferenceRegister:
             [problem] = client.locate_problems(
                 item.name, (item.decoded,), client.given(None, item.source), (doubt.problem,)
             )
+            if claim.answered:  # the reference itself is sound, and names the response in the work queue
+                problem = problem.model_copy(update={"path": ""})
             reply = rename_reply(
                 build_rejection(client, item.name, mapped, item.source, echo, (problem,)), names
             )

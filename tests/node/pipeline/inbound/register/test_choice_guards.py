@@ -146,6 +146,12 @@ RESPONSES = {
     "neither": (YES, [MONDAY, TUESDAY], BOTH),
     "the other is cancelled": (NO, [holder("mon", claim(MON), live=False), TUESDAY], "tue"),
     "the other is accepted": (YES, [ACCEPTED, TUESDAY], "tue"),
+    "but one with a date may be its resend": (
+        bare(AFFIRMS, MON, is_acceptance=True),
+        [ACCEPTED, holder("tue", claim(MON, 450))],
+        BOTH,
+    ),
+    "both are accepted": (YES, [holder("tue", claim(TUE), accepted=True), ACCEPTED], "mon"),
     "but a rejection may take that back": (NO, [ACCEPTED, TUESDAY], BOTH),
 }
 

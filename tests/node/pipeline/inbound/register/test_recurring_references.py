@@ -212,6 +212,7 @@ async def test_an_affirmation_means_the_confirmation_of_its_trade_date(tmp_path,
             days.pass_night()
         await days.send(INVESTOR, "AU", write_acceptance("AU", INVESTOR, "", "1", day))
         assert (list_instructed(days), len(list_rejected(days))) == (expected, not expected)
+        assert any("Your response to 1 was" in one.title.en for one in days.queue(INVESTOR)) is (not expected)
 
 
 async def test_a_confirmation_that_comes_first_finds_todays_allocation(tmp_path):
