@@ -182,7 +182,7 @@ def differs_in_burst(single: Trade, burst: Trade) -> bool:
 def list_burst_differences(pairs: Sequence[tuple[Trade, Trade]]) -> list[Trade]:
     """List the trades of a story that `differs_in_burst`, except for a consequence of an allowed difference.
 
-    An instruction that had rightly left, and is then to be changed, holds whatever may be its rebooking. In the
+    An instruction that had rightly left, and is to be changed, holds whatever may be its rebooking. In the
     burst it has never left, so that trade goes. One by one it must be visibly held, and have no fault.
     """
     allowed = (pair for pair in pairs if not differs_in_burst(*pair))
