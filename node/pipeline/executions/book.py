@@ -8,6 +8,7 @@ provider's, and those of an earlier release.
 
 import sqlite3
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import date, timedelta
 from typing import Final
 
@@ -32,9 +33,10 @@ from node.pipeline.executions.records import (
     open_day,
     read_order,
 )
-from node.pipeline.history.message_state import save_echo
+from node.pipeline.history.message_state import read_local_echoes, save_echo
 
 _FIELD: Final = "@book"
+_NOTED_FILL: Final = "@fill"  # its hour, and its trade date if it has one
 _ORDER_DAY, _ENTRY = TypeAdapter(OrderDay), TypeAdapter(Entry)
 _DAYS_MAX: Final = 10  # with one number. An older trade is found by its cited fill, or by its stated date
 _ENTRIES_MAX: Final = 30  # with one ExecID
@@ -45,8 +47,8 @@ _KEYED: Final = f"""SELECT echo ->> '$."{_FIELD}"' FROM main.submission
     WHERE source = ? ORDER BY raw DESC LIMIT 1"""  # noqa: S608 - a constant
 
 
-def place_in_book(connection: sqlite3.Connection, report: Execution) -> Verdict:
-    """Load all that a report may be about, and place it. This changes nothing."""
+def place_in_book(connection: sqlite3.Connection, report: Execution, client: str = "") -> Verdict:
+    """Load all that a report may be about, and place it. This changes nothing. client: its sender."""
     broker = report.order.broker
     days = {one.key: one for one in list_order_days(connection, report.order)}
     namesakes, cited = _list_entries(connection, broker, report.exec_id), list[Entry]()
@@ -66,7 +68,7 @@ def place_in_book(connection: sqlite3.Connection, report: Execution) -> Verdict:
         days |= {one.key: one for one in list_order_days(connection, own.order)}
     is_undated_end = report.kind is ReportKind.END and not report.is_dated
     if report.is_change or is_undated_end or (report.is_multi_day and report.day_total is None):
-        _LedgerDays(connection, report, days).complete(cited, namesakes)
+        _LedgerDays(connection, report, days).complete(cited, namesakes, client)
     with_fill = [DayCandidate(days[one.order_day], one) for one in reversed(cited) if one.order_day in days]
     others = days.keys() - {one.order_day for one in cited}
     return place(
@@ -115,7 +117,7 @@ class _LedgerDays:
         self._connection, self._report, self._days = connection, report, days
         self._in_force = dict[str, BlockNotice]()
 
-    def complete(self, cited: list[Entry], namesakes: list[Entry]) -> None:
+    def complete(self, cited: list[Entry], namesakes: list[Entry], client: str) -> None:
         """Add the days, the notices that have the cited ExecID, and one that is the report itself."""
         report = self._report
         for order, day in dict.fromkeys(self._iter_numbered()):
@@ -125,6 +127,9 @@ class _LedgerDays:
             if own is not None and own.total is not None and all(one.order_day != own.key for one in cited):
                 entries = read_reported_day(self._connection, notice).entries
                 cited += (one._replace(exec_id=report.cites, order_day=own.key) for one in entries)
+        for day in self._list_noted_days(client) if report.is_change and not cited else ():
+            if (own := self._add(report.order, day)) is not None:
+                cited.append(Entry(report.cites, own.key))
         for key, notice in self._in_force.items():
             # Another provider has submitted this very change.
             stated = read_notice(notice.sent)
@@ -155,6 +160,16 @@ class _LedgerDays:
         for name in (report.cites, *(add_trade_date(report.cites, one) for one in sorted(days))):
             named = list_named(self._connection, report.order.broker, name) if report.cites else ()
             yield from (one for one in named if not one.has_funds)
+
+    def _list_noted_days(self, client: str) -> list[date]:
+        """List the stated dates of the cited partial fill, as stores before the book have noted them."""
+        report, found = self._report, set[date]()
+        for number in report.order.numbers:
+            name = f"fill {digest(number, report.cites)[:32]}"
+            for noted in read_local_echoes(self._connection, client, name, _NOTED_FILL).values():
+                with suppress(ValueError):
+                    found.add(date.fromisoformat(noted.partition(" ")[2]))
+        return sorted(found)
 
     def _add(self, order: Order, day: date) -> OrderDay | None:
         """Add an order's day, or bring a stored one up to date with another provider's notice."""

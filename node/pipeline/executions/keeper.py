@@ -29,7 +29,7 @@ class BookKeeper:
     def enter(self, report: Execution, *, is_notice: bool = False) -> None:
         """Store a report. is_notice: a notice has its totals, or is about to."""
         with suppress(ArchivedDayError):
-            if not isinstance(placed := place_in_book(self._connection, report), PlacedReport):
+            if not isinstance(placed := place_in_book(self._connection, report, self._client), PlacedReport):
                 return
             before, after = placed.before, placed.after
             if after.total is not None and placed.entries:

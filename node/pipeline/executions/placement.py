@@ -257,6 +257,8 @@ def _is_possible(change: Execution, one: _Reading) -> bool:
         )
     if one.fill is not None:
         is_other_size = None not in (change.size, one.own.size) and change.size != one.own.size
+        # A multi-day order may have been resized since, so totals that prove the change outweigh its size.
+        is_other_size = is_other_size and one.fit is not ChangeFit.PROVED
         is_other = is_other_size or _is_backdated(change) or not change.order.security
         return is_tied or not is_other
     if _is_backdated(change) or (change.days and one.own.days[0] > change.days[-1] and change.is_dated):

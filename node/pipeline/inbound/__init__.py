@@ -28,6 +28,7 @@ Deciding and storing:
     single_funds                      parts that replace or add one fund
     stored_sources                    gives a table's trades the sources under which the store knows them
     keyed_changes, stopped_rows       apply rows that have keys, or say which of them are stopped
+    doubts                            rejects a message that may mean several trades, and holds them
     objections                        publishes that a rejected message says no to an earlier one
     steps                             rewrites that interpret a message in the light of earlier ones
 

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import partial
 
 from adapters.clock import epoch_microseconds
-from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import raw_table
@@ -16,7 +15,7 @@ from node.core.store.part_table import drop_arrival, find_held
 from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import savepoint, set_aside
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.direct_replies import DirectReply, hold_trades
+from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import (
     Item,
     MessageParser,
@@ -41,6 +40,7 @@ from node.pipeline.history.own_references import echo_own_references
 from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.arrival_progress import save_state, select_unprocessed
 from node.pipeline.inbound.corrected_trades import CorrectedTrades
+from node.pipeline.inbound.doubts import reject_doubt
 from node.pipeline.inbound.failed_messages import (
     SUPERSEDED,
     FailedMessage,
@@ -63,7 +63,7 @@ from node.pipeline.inbound.register.register import ReferenceRegister
 from node.pipeline.inbound.replayed_messages import hold_for_operator, is_verdict_lost
 from node.pipeline.inbound.resends import ResendDetector, SentItem
 from node.pipeline.inbound.steps.citations import record_dropped_link
-from node.pipeline.inbound.steps.correction import cancel_recorded, list_cancelled_rejections
+from node.pipeline.inbound.steps.correction import cancel_answered
 from node.pipeline.inbound.steps.counterparty import (
     find_counterparty,
     read_change,
@@ -77,7 +77,7 @@ from node.pipeline.inbound.stopped_rows import mention_stopped_rows
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.inbound.unknown_codes.inspection import TradeItem
-from node.pipeline.inbound.unknown_codes.replies import REQUESTED, mention_wait
+from node.pipeline.inbound.unknown_codes.replies import mention_wait
 from node.pipeline.inbound.unknown_codes.supersession import list_corrected_rejections, retarget_assembled
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
@@ -346,11 +346,7 @@ class MessageProcessor:
             ):
                 return self.process_item(connection, raw, number, item.parse())
             case UnchangedSubmission():
-                queue_submission(connection, item.plaintext, item.sender, *item.parties)
-                record_item(connection, raw, item, MessageState.UNDER_WAY)
-                if item.sender == item.parties[0]:
-                    self._open_executions(connection, client).take_queued(raw, item.parse())
-                return "ordered"
+                return self._queue_unchanged(connection, raw, item)
             case ParsedSubmission() if not self._accepts():
                 reply = reject_valid_message(client, item, _NO_ROOM)
                 return self.process_item(connection, raw, number, reply)
@@ -424,9 +420,8 @@ class MessageProcessor:
         match meant:
             case Repeat() | LocalRecord():
                 return ANSWERED
-            case Doubt(problem, between):
-                reply = hold_trades(reject_valid_message(client, ready, problem), between)
-                return self.process_item(connection, raw, 0, reply)
+            case Doubt():
+                return self.process_item(connection, raw, 0, reject_doubt(client, ready, meant))
             case DirectReply():
                 return self.process_item(connection, raw, 0, meant)
             case Problem():
@@ -467,6 +462,15 @@ class MessageProcessor:
         self._own.add(ready.plaintext, ready.submission, ready.digests)
         record_item(connection, raw, ready, MessageState.UNDER_WAY)
         self._open_executions(connection, self._clients[raw.client]).take_queued(raw, ready)
+        return "ordered"
+
+    def _queue_unchanged(
+        self, connection: sqlite3.Connection, raw: StoredArrival, item: UnchangedSubmission
+    ) -> str:
+        queue_submission(connection, item.plaintext, item.sender, *item.parties)
+        record_item(connection, raw, item, MessageState.UNDER_WAY)
+        if item.sender == item.parties[0]:
+            self._open_executions(connection, self._clients[raw.client]).take_queued(raw, item.parse())
         return "ordered"
 
     def _resolve(
@@ -523,16 +527,13 @@ class MessageProcessor:
         if taken := list(self._gathering.cancel_parts(connection, client, raw.id, number, asked)):
             self._keep_taken(connection, raw, taken)
             self.gate.record_cancellation(connection, client, raw.id, asked)
-        elif reply := cancel_recorded(connection, client, asked, self._parser()):
+            return True
+        record = partial(
+            self.gate.record_ended, connection, client, raw=raw.id, mapping=asked.mapping, echo={}
+        )
+        if reply := cancel_answered(connection, client, asked, self._parser(), record):
             self.process_item(connection, raw, number, reply)
-        elif ended := list_cancelled_rejections(connection, client, asked):
-            for old in ended:
-                self.gate.record_ended(connection, client, old, raw.id, asked.mapping, {})
-            reply = asked.confirm(CodedText("rejected_cancelled", reference=asked.cancels))
-            self.process_item(connection, raw, number, replace(reply, echo=reply.echo | REQUESTED))
-        else:
-            return False
-        return True
+        return reply is not None
 
     def _keep_taken(
         self, connection: sqlite3.Connection, raw: StoredArrival, taken: list[PartOutcome]

@@ -117,12 +117,14 @@ def _is_replacement(holder: Holder) -> bool:
 
 
 def _check_only_holder(change: Claim, holder: Holder) -> OneHolder | Unclear:
-    """Let a replacement correct anything, but not both the date and the deal: that is another day's trade."""
-    is_other_day = change.trade.trade_date is not None and not holder.has_date(change.trade.trade_date)
-    is_other_deal = not holder.compare(change).isdisjoint((Term.SECURITY, Term.SIDE))
-    if change.is_statement and holder.state is HolderState.SUBMITTED and is_other_day and is_other_deal:
-        return Unclear((holder,))
-    return OneHolder(holder)
+    """Let a change have other dates or other terms, but not both: its own trade may never have arrived."""
+    day, differences = change.trade.trade_date, holder.compare(change) - {Term.COUNTERPARTY}
+    if day is None or holder.has_date(day) or holder.state is not HolderState.SUBMITTED:
+        return OneHolder(holder)
+    # A day of sending, or a mistyped trade date, leaves the settlement date as it was.
+    if holder.settles_on(change.trade.settlement_date):
+        differences &= DEAL
+    return Unclear((holder,)) if differences else OneHolder(holder)
 
 
 def _has_both_dates(change: Claim, holder: Holder) -> bool:
@@ -149,7 +151,7 @@ def _fits(change: Claim, best: Holder) -> bool:
     differences = best.compare(change)
     if best.has_date(change.trade.trade_date) or not differences:
         return True
-    return not change.is_cancellation and differences.isdisjoint(DEAL)
+    return best.settles_on(change.trade.settlement_date) and differences.isdisjoint(DEAL)
 
 
 def choose_answered(response: Claim, holders: Sequence[Holder]) -> OneHolder | Unclear:

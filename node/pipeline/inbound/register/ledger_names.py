@@ -1,5 +1,6 @@
 """Write a message's names on the ledger into a submission, a rejection or a native message."""
 
+import dataclasses
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -13,6 +14,7 @@ from canonical.message import Message
 from canonical.trade import Allocation, FundFigures
 from node.pipeline.clients.control_values import CONTROL, load_control_values
 from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.fingerprints import RenamedMessage
 from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.message_state import CANCELS, REPLACES
 from node.pipeline.history.trade_outline import TradeOutline, echo_outlines, load_outlines
@@ -84,7 +86,12 @@ def rename_native(mapping: MappingFile, message: NativeMessage, names: Names) ->
     for path, table in paths:
         for text, name in table.items():
             fields = replace_text(fields, path, text, name) if text != name else fields
-    return replace(message, fields=fields)
+    values = {one.name: getattr(message, one.name) for one in dataclasses.fields(NativeMessage)}
+    return (
+        RenamedMessage(**values | {"fields": fields}, as_sent=message)
+        if fields != message.fields
+        else message
+    )
 
 
 def _choose_table(names: Names, field: str) -> dict[str, str]:

@@ -141,7 +141,8 @@ class MessageNamer:
             holders = named[:1] if self._is_resolved or len(named) == 1 else named
         if not holders:
             return
-        choice = OneHolder(holders[0]) if self._is_resolved else choose_changed(claim, holders)
+        is_exact = self._is_resolved or (text != stem and len(holders) == 1)
+        choice = OneHolder(holders[0]) if is_exact else choose_changed(claim, holders)
         if isinstance(choice, OneHolder):
             choice = self._check_counterparty(choice, holders)
         # Some systems make each new message cite itself, in a format that marks no replacement.

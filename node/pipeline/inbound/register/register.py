@@ -25,7 +25,6 @@ from node.pipeline.clients.message_parser import (
     UnresolvedMessage,
     decode_with_sources,
     find_mapping,
-    reject_valid_message,
 )
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.clients.rejected_outlines import list_stated_documents, with_outlines
@@ -34,6 +33,7 @@ from node.pipeline.clients.stated_objections import NegativeStatus
 from node.pipeline.history.dated_names import add_date, remove_date
 from node.pipeline.history.trade_outline import TradeOutline, load_outlines
 from node.pipeline.history.waiting_messages import list_named
+from node.pipeline.inbound.doubts import reject_doubt
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.register.choices import Holder, HolderState
@@ -158,7 +158,7 @@ class ReferenceRegister:
         if not names.doubts:
             return NamedItem(named, names.namesakes)
         doubt = _build_doubt(claim, names.doubts)
-        rejection = hold_trades(reject_valid_message(client, named, doubt.problem), doubt.between)
+        rejection = reject_doubt(client, named, doubt)
         return NamedItem(named, names.namesakes, rejection, _may_be_resend(claim))
 
     def _name_rejected(
@@ -397,7 +397,9 @@ def _build_doubt(claim: Claim, doubts: list[OpenCitation]) -> Doubt:
         text = CodedText("change_in_doubt", days=days, names=exact)
     rule = Rule.REUSED_REFERENCE if first.moves_date else Rule.UNKNOWN_REFERENCE
     problem = build_problem(field=field, value=first.reference, rule=rule, text=text, path=field)
-    # An acceptance says nothing against a trade.
-    holders = () if claim.is_acceptance else (holder for one in doubts for holder in one.between)
+    holders = [holder for one in doubts for holder in one.between]
+    # An acceptance says nothing against a trade. Nor need a new one whose dates are both new.
+    if claim.is_acceptance or (first.moves_date and not holders[0].settles_on(claim.trade.settlement_date)):
+        holders = []
     names = (one.claim.own[0] if first.moves_date and one.claim.own else one.name for one in holders)
     return Doubt(problem, tuple(Stance(kind, name) for name in dict.fromkeys(names)))

@@ -5,9 +5,11 @@ message. Cancelling one fund by its reference targets a part of a message.
 """
 
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import partial
 
+from adapters.messages import CodedText
 from canonical.identifiers import FundAccount
 from canonical.message import Cancellation, Kind, Message, Role
 from canonical.problems import Problem, Rule, shortened
@@ -29,6 +31,7 @@ from node.pipeline.history.references import ResolvedReference, State, resolve, 
 from node.pipeline.history.waiting_messages import SupersededMessage
 from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.part_records import CancellationRequest
+from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.inbound.unknown_codes.supersession import retarget
 
 _CONTINUED = (State.WAITING, State.REPLACED)
@@ -132,18 +135,26 @@ def _funds(messages: Iterable[Message]) -> list[Allocation | FundFigures]:
     return [part for m in messages for part in list_fund_lines(m)]
 
 
-def cancel_recorded(
-    connection: sqlite3.Connection, client: Client, asked: CancellationRequest, parser: MessageParser
+def cancel_answered(
+    connection: sqlite3.Connection,
+    client: Client,
+    asked: CancellationRequest,
+    parser: MessageParser,
+    record: Callable[[SupersededMessage], None],
 ) -> DirectReply | None:
-    """Cancel a message that was only recorded, such as one fill of an order, and return the reply.
+    """Cancel a message that was only recorded, such as one fill of an order, or else a rejected one.
 
-    None if there is no such message.
+    Return the reply; None if there is no such message. record: notes the end of a rejected one.
     """
-    if not resolve_target(connection, client, asked.cancels, parser).is_in(State.RECORDED):
+    if resolve_target(connection, client, asked.cancels, parser).is_in(State.RECORDED):
+        withdraw_consent(connection, client.name, asked.cancels)
+        return asked.confirm(f"{asked.cancels} is cancelled: it was only recorded, and had no effect")
+    if not (ended := list_cancelled_rejections(connection, client, asked)):
         return None
-    withdraw_consent(connection, client.name, asked.cancels)
-    text = f"{asked.cancels} is cancelled: it was only recorded, and had no effect"
-    return asked.confirm(text)
+    for old in ended:
+        record(old)
+    reply = asked.confirm(CodedText("rejected_cancelled", reference=asked.cancels))
+    return replace(reply, echo=reply.echo | REQUESTED)
 
 
 def list_cancelled_rejections(

@@ -98,7 +98,7 @@ def place_report(sent: RewriteContext, submission: Submission) -> RewriteResult:
     if (problem := find_unknown_security(connection, report, sent.ready.echo)) is not None:
         # It reaches no notice, so a report with the ExecID that it cites is another order's.
         return replace(reject_valid_message(sent.client, sent.ready, problem), objections=())
-    match verdict := place_in_book(connection, execution):
+    match verdict := place_in_book(connection, execution, sent.client.name):
         case RecordedReport(reason):
             return LocalRecord(reason)
         case DoubtfulReport():
@@ -305,6 +305,14 @@ def _describe_doubt(execution: Execution, doubt: DoubtfulReport) -> Problem:
     field, rule, code = _DOUBTS[doubt.reason]
     days = ", ".join(sorted({one.days[0].isoformat() for one, _ in doubt.between}))
     text = CodedText(code) if doubt.reason is Reason.NIGHT_SESSION else CodedText(code, day=days)
+    ours, theirs = execution.order, doubt.between[0][0].order
+    if doubt.reason is Reason.OTHER_TRADE and execution.kind is ReportKind.BUST:
+        if ours.security and theirs.security and ours.security != theirs.security:
+            text = CodedText(
+                "cancels_other_trade", reference=execution.cites, known=theirs.security, stated=ours.security
+            )
+        elif ours.side and theirs.side and ours.side is not theirs.side:
+            text = CodedText("cancels_other_side", reference=execution.cites)
     return build_problem(
         field=field, value=execution.cites if field == CITED_FIELD else "", rule=rule, text=text
     )

@@ -28,6 +28,7 @@ from node.pipeline.clients.control_values import load_control_values
 from node.pipeline.clients.direct_replies import DirectReply, build_status_answer
 from node.pipeline.history.by_reference import find_pending_submissions, find_submissions
 from node.pipeline.history.message_state import find_senders
+from node.pipeline.inbound.steps.citations import list_live_funds
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.order_blocks import OrderBlock, OrderBlocks, read_block, read_order_blocks
 from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext, RewriteResult
@@ -63,6 +64,8 @@ def succeed_voided(sent: RewriteContext, submission: Submission) -> RewriteResul
 
     relations = {old.source.reference: _judge(sent, order, old, new) for old in order.own}
     meant = [name for name, relation in relations.items() if relation is not _Relation.SEPARATE]
+    # One that its sender has cancelled needs no successor, even if the counterparty has yet to consent.
+    meant = [name for name in meant if list_live_funds(connection, submission, name)]
 
     # The sender may say which one it follows. If it cites any other, `check_citations` decides.
     if cited := load_control_values(sent.ready.echo).cited:

@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -73,6 +74,23 @@ async def test_a_bust_finds_the_notice_on_the_ledger(tmp_path, name, is_void, pl
             await desks.scene.settled()
         await book_shares(desks, "1", 700 if is_void else left)
         assert (node.rows("SELECT text FROM refused"), list_instructed(desks)) == ([], [left] * (not is_void))
+
+
+@pytest.mark.parametrize(("client", "instructed"), [("broker-desk-fix", []), ("another broker's", [700])])
+async def test_a_bust_finds_the_fill_that_the_previous_store_has_noted(tmp_path, client, instructed):
+    """The row is as 0.10.0 writes it for the partial fill F1 of the order B1."""
+    name = "fill " + sha256(b"('B1', 'F1')").hexdigest()[:32]
+    async with open_providers(tmp_path) as (desks, _):
+        await desks.send(BROKER, "8", report(FRIDAY, "17=X1"))
+        desks.node.change(
+            "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
+            """ VALUES ('noted', ?, '', '{"@fill": "20261119-06 20261119"}', 1, 'recorded', ?)""",
+            client,
+            name,
+        )
+        await desks.send(BROKER, "8", report(THURSDAY, TODAY, "19=F1|39=0|14=0|6=0|151=700"))
+        await book_shares(desks, "1", 700)
+        assert list_instructed(desks) == instructed
 
 
 @pytest.mark.parametrize("name", BUSTS)

@@ -60,10 +60,14 @@ OTHER_SHARE = holder("tue", claim(TUE, 450, isin="Z"))
 WAITING = holder("tue", bare(STATES, TUE), state=HolderState.WAITING)
 BOTH = ["mon", "tue"]
 CHANGES = {
-    "the only holder": (cancel(TUE, 1), [MONDAY], "mon"),
-    "the only holder gets another date": (claim(TUE, 450), [MONDAY], "mon"),
+    "the only holder, with other figures": (cancel(MON, 1), [MONDAY], "mon"),
+    "the only holder, without a date": (cancel(None, 1), [MONDAY], "mon"),
+    "the only holder gets other dates": (claim(TUE), [MONDAY], "mon"),
+    "or another trade date and size": (claim(TUE, 450, settlement_date=WED), [MONDAY], "mon"),
+    "but not other dates and another size": (claim(TUE, 450), [MONDAY], ["mon"]),
+    "nor is it cancelled with those": (cancel(TUE, 450), [MONDAY], ["mon"]),
     "the only holder gets another security": (claim(MON, isin="Z"), [MONDAY], "mon"),
-    "but not both": (claim(TUE, isin="Z"), [MONDAY], ["mon"]),
+    "but not both": (claim(TUE, isin="Z", settlement_date=WED), [MONDAY], ["mon"]),
     "nor another date and side": (claim(TUE, side="sell"), [MONDAY], ["mon"]),
     "unless it was rejected": (claim(TUE, isin="Z"), [replace(MONDAY, state=HolderState.REJECTED)], "mon"),
     "the quantity decides": (cancel(TUE, 450), [MONDAY, TUESDAY], "tue"),
@@ -108,8 +112,13 @@ CHANGES = {
     "a cancellation near one, with the other's date": (cancel(TUE, price=9), [MONDAY, TUESDAY], BOTH),
     "a cancellation near one, with its date": (cancel(MON, price=9), [MONDAY, TUESDAY], "mon"),
     "a cancellation near one, with nobody's date": (cancel(WED, price=9), [MONDAY, TUESDAY], ["mon"]),
-    "a replacement near one, with nobody's date": (claim(WED, price=9), [MONDAY, TUESDAY], "mon"),
-    "but with nobody's security": (claim(WED, isin="Y"), [MONDAY, TUESDAY], ["mon"]),
+    "a replacement near one, with nobody's date": (
+        claim(WED, price=9, settlement_date=WED),
+        [MONDAY, TUESDAY],
+        "mon",
+    ),
+    "and nobody's settlement date": (claim(WED, price=9), [MONDAY, TUESDAY], ["mon"]),
+    "but with nobody's security": (claim(WED, isin="Y", settlement_date=WED), [MONDAY, TUESDAY], ["mon"]),
     "one's figures with the other's date": (claim(TUE), [MONDAY, TUESDAY], BOTH),
     "unless the other is cancelled": (
         claim(TUE),

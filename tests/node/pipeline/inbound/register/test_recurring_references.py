@@ -190,6 +190,40 @@ async def test_a_response_to_a_recurring_exec_id_means_its_own_days_report(tmp_p
 
 
 @pytest.mark.parametrize("action", [CANCEL, REPLACE])
+async def test_the_change_of_a_trade_that_never_came_leaves_yesterdays(tmp_path, action):
+    async with open_days(tmp_path) as days:
+        await days.book(("J", "AK"), THURSDAY)
+        days.pass_night()
+        await days.book(("J", "AK"), FRIDAY, "2", action=action, earlier="1")
+        assert (days.statuses(), list_instructed(days, "CANC")) == (["MAGR"], [])
+        assert [one.partition(":")[0] for one in list_rejected(days)] == ["72", "772"]
+        await days.book(("J", "AK"), FRIDAY, "3", action=action, earlier="1(20261119)")
+        assert list_instructed(days, "CANC") == [700]
+
+
+async def test_an_affirmation_of_todays_copy_is_no_resend_of_yesterdays(tmp_path):
+    async with open_days(tmp_path) as days:
+        for block, copy in ((THURSDAY, "1"), (FRIDAY, "1(20261120)")):
+            await days.say(INVESTOR, "MT514", block)
+            await days.say(BROKER, "MT515", block)
+            await days.accept(INVESTOR, "MT517", "2", copy)
+            days.pass_night()
+        assert list_instructed(days) == [300, 700]
+
+
+async def test_a_twin_that_comes_on_the_same_day_holds_nothing_and_can_be_replaced(tmp_path):
+    async with open_days(tmp_path) as days:
+        for block in (THURSDAY, TWIN):
+            await days.say(INVESTOR, "J", block)
+        await days.say(
+            INVESTOR, "J", corrected := replace(TWIN, price=1005), "2", action=REPLACE, earlier="1"
+        )
+        await days.say(BROKER, "AS", THURSDAY, "S1")
+        await days.say(BROKER, "AS", corrected, "S2")
+        assert (list_instructed(days), len(list_rejected(days))) == ([700, 700], 1)
+
+
+@pytest.mark.parametrize("action", [CANCEL, REPLACE])
 async def test_the_change_of_todays_rejected_message_leaves_yesterdays_trade(tmp_path, action):
     async with open_days(tmp_path) as days:
         await days.say(INVESTOR, "J", THURSDAY)
