@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from adapters.clock import epoch_microseconds
-from canonical.problems import Problem, Rule
+from canonical.problems import Problem
 from canonical.submission import Submission
 from node.core.store import raw_table
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
@@ -42,6 +42,7 @@ from node.pipeline.inbound.arrival_progress import save_state, select_unprocesse
 from node.pipeline.inbound.corrected_trades import CorrectedTrades
 from node.pipeline.inbound.doubts import reject_doubt
 from node.pipeline.inbound.failed_messages import (
+    NO_ROOM,
     SUPERSEDED,
     FailedMessage,
     build_failure,
@@ -89,11 +90,6 @@ from node.pipeline.tables.answered_file import read_answers
 from node.pipeline.tables.keyed_rows import KEYED_ROWS
 from node.pipeline.trade_notes.delayed_messages import note_delay
 
-_NO_ROOM = Problem(
-    field="message",
-    rule=Rule.UNAVAILABLE,
-    text="the provider has no capacity now: send the message again later, or through another provider",
-)
 _ReviewStep = Callable[[sqlite3.Connection, Client, Sequence[PartOutcome]], Iterator[PartOutcome]]
 
 
@@ -348,7 +344,7 @@ class MessageProcessor:
             case UnchangedSubmission():
                 return self._queue_unchanged(connection, raw, item)
             case ParsedSubmission() if not self._accepts():
-                reply = reject_valid_message(client, item, _NO_ROOM)
+                reply = reject_valid_message(client, item, NO_ROOM)
                 return self.process_item(connection, raw, number, reply)
             case ParsedSubmission():
                 if isinstance(ready := address_cancellation(connection, item), Problem):
@@ -358,7 +354,7 @@ class MessageProcessor:
             case DirectReply():
                 item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
                 outlined = with_outlines(self._parser().directory, client, item)
-                outlined = self._open_executions(connection, client).take_reply(raw, outlined)
+                outlined = ExecutionIntake(connection, self._parser(), client).take_reply(raw, outlined)
                 record_reply(connection, client, raw, outlined, self.gate)
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
@@ -372,16 +368,13 @@ class MessageProcessor:
             case NegativeStatus():
                 ObjectionPublisher(connection, self._parser(), client).take_status(item)
             case OpenOrder():
-                self._open_executions(connection, client).take_open_order(raw, item)
+                ExecutionIntake(connection, self._parser(), client).take_open_order(raw, item)
             case ParsedCustodianResponse():
                 return self._take_response(connection, raw, number, item)
             case ParsedStatement() | ParsedStatementLine():
                 if (refusal := self._statements.take(connection, client, raw.id, item)) is not None:
                     return self.process_item(connection, raw, number, refusal)
         return ANSWERED
-
-    def _open_executions(self, connection: sqlite3.Connection, client: Client) -> ExecutionIntake:
-        return ExecutionIntake(connection, self._parser(), client)
 
     def _take_response(
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ParsedCustodianResponse
@@ -416,7 +409,7 @@ class MessageProcessor:
                 connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record
             )
         )
-        self._open_executions(connection, client).take_rewritten(raw, ready, meant)
+        ExecutionIntake(connection, self._parser(), client).take_rewritten(raw, ready, meant)
         match meant:
             case Repeat() | LocalRecord():
                 return ANSWERED
@@ -461,7 +454,7 @@ class MessageProcessor:
         queue_submission(connection, ready.plaintext, ready.submission.sender, *ready.parties)
         self._own.add(ready.plaintext, ready.submission, ready.digests)
         record_item(connection, raw, ready, MessageState.UNDER_WAY)
-        self._open_executions(connection, self._clients[raw.client]).take_queued(raw, ready)
+        ExecutionIntake(connection, self._parser(), self._clients[raw.client]).take_queued(raw, ready)
         return "ordered"
 
     def _queue_unchanged(
@@ -470,7 +463,9 @@ class MessageProcessor:
         queue_submission(connection, item.plaintext, item.sender, *item.parties)
         record_item(connection, raw, item, MessageState.UNDER_WAY)
         if item.sender == item.parties[0]:
-            self._open_executions(connection, self._clients[raw.client]).take_queued(raw, item.parse())
+            ExecutionIntake(connection, self._parser(), self._clients[raw.client]).take_queued(
+                raw, item.parse()
+            )
         return "ordered"
 
     def _resolve(

@@ -19,7 +19,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.inbound.part_records import extract_cancellation
-from node.pipeline.inbound.steps.correction import cancel_recorded, without_rejected_references
+from node.pipeline.inbound.steps.correction import cancel_answered, without_rejected_references
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 FILL = execution("E-1", "10000", ordered="30000", left="20000")
@@ -94,6 +94,6 @@ def test_a_fill_is_cancelled(released: sqlite3.Connection):
     sender, found = ready("mt-broker", cancelled(execution("E-2", "10000"), "E-1"))
     asked = extract_cancellation(found, sender.institution.role)
     assert asked is not None
-    told = cancel_recorded(released, sender, asked, PARSER)
+    told = cancel_answered(released, sender, asked, PARSER, lambda _: None)
     assert isinstance(told, DirectReply)
     assert told.answer.status is AnswerStatus.CANCELLED
