@@ -181,6 +181,9 @@ def compare_uses(claim: Claim, day: date | None, holder: Holder) -> Use:
     is_same_day = day is None or holder.has_date(day) or holder.claim.trade.trade_date is None
     if holder.state is not HolderState.SUBMITTED or (is_same_day and holder.is_recent):
         return Use.SAME if is_same_day else Use.RECURS
+    # A table's keys stand for its rows, which a later file may repeat, change or cancel.
+    if is_same_day and claim.is_table:
+        return _compare_late_booking(claim, holder)
     # Through another provider, only its content shows a resend.
     if is_same_day and claim.trade.kinds == holder.claim.trade.kinds and _repeats(claim, holder):
         return Use.SAME

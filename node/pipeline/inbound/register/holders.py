@@ -20,7 +20,7 @@ from node.core.store import archive_table, decrypted_table, reference_uses
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.clients.client import Client
 from node.pipeline.history import waiting_messages
-from node.pipeline.history.dated_names import add_date, remove_date
+from node.pipeline.history.dated_names import add_date, iter_dated_names, remove_date
 from node.pipeline.history.message_state import CANCELS
 from node.pipeline.history.pending_submissions import (
     find_last_pending,
@@ -37,7 +37,7 @@ from node.pipeline.history.trade_outline import TradeOutline, load_outlines
 from node.pipeline.history.versions import find_own_versions
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 from node.pipeline.inbound.register.choices import Holder, HolderState
-from node.pipeline.inbound.register.claims import Claim, read_messages
+from node.pipeline.inbound.register.claims import OWN_BLOCK, Claim, read_messages
 from node.pipeline.inbound.steps.citations import list_live_funds
 from node.pipeline.inbound.steps.consent import is_consent
 
@@ -56,6 +56,7 @@ class HolderReader:
         self._claims: dict[str, Claim] = {}
         self._ordered: dict[int, tuple[Submission, bool]] = {}
         self._pending: dict[bytes, Submission] = {}
+        self._deals: dict[tuple[str, LinkKind, str], tuple[date, str] | None] = {}
         self._blocks: dict[tuple[str, LinkKind, str], list[Holder]] = {}
 
     def list_submitted(self, author: str, reference: str, day: date | None) -> list[Holder]:
@@ -143,6 +144,41 @@ class HolderReader:
                 )
         return found
 
+    def find_usual_block(self, claim: Claim, kind: LinkKind, text: str, day: date) -> str | None:
+        """Return a link's name if it is plain: just one of its uses is for the message's day and security.
+
+        This reads only the first side of each use, so a message about one fund does not read the others.
+        """
+        other, dated = claim.trade.counterparty, [*islice(iter_dated_names(text, day), 2)]
+        fitting = [
+            name for name in (text, *dated) if self._read_deal(other, kind, name) == (day, claim.trade.isin)
+        ]
+        if len(fitting) != 1 or fitting[0] == dated[-1]:
+            return None
+        later = dated[fitting[0] != text]  # a use that has yet to reach the ledger may fit too
+        author = self._own.lei if kind is OWN_BLOCK[self._own.role] else other
+        recipient = other if author == self._own.lei else self._own.lei
+        keys = name_fund(later, recipient), name_block(kind, later, recipient)
+        return None if list_pending_bodies(self._connection, author, *keys) else fitting[0]
+
+    def _read_deal(self, counterparty: str, kind: LinkKind, name: str) -> tuple[date, str] | None:
+        if (key := (counterparty, kind, name)) not in self._deals:
+            side = None
+            with suppress(ArchivedDayError):  # `list_blocks` stands in for it
+                side = next(
+                    find_linked_sides(self._connection, self._name_pair(counterparty), kind, name), None
+                )
+            self._deals[key] = (side.terms.trade_date, side.terms.instrument.isin or "") if side else None
+        return self._deals[key]
+
+    def _name_pair(self, counterparty: str) -> str:
+        own = self._own.lei
+        return (
+            relationship(own, counterparty)
+            if self._own.role is Role.BROKER
+            else relationship(counterparty, own)
+        )
+
     def list_blocks(self, counterparty: str, kinds: Sequence[LinkKind], name: str) -> list[Holder]:
         """List both firms' blocks that have a name on the ledger, as their own or as a link."""
         found, own = list[Holder](), self._own.lei
@@ -160,9 +196,8 @@ class HolderReader:
         return found
 
     def _iter_sides(self, counterparty: str, kind: LinkKind, name: str) -> Iterator[Holder]:
-        parties = (self._own.lei, counterparty)[:: 1 if self._own.role is Role.BROKER else -1]
         try:
-            sides = [*find_linked_sides(self._connection, relationship(*parties), kind, name)]
+            sides = [*find_linked_sides(self._connection, self._name_pair(counterparty), kind, name)]
         except ArchivedDayError:
             yield _build_offline(name)
             return

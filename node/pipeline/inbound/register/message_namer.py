@@ -252,7 +252,9 @@ class MessageNamer:
         if kept := next((name for name in linked if remove_date(name) == text), None):
             names.links[text] = kept
         elif self._trade_date is not None:
-            names.links[text] = self._find_block(kind, text)
+            claim = replace(self._claim, trade=replace(self._claim.trade, counterparty=names.counterparty))
+            usual = self._reader.find_usual_block(claim, kind, text, self._trade_date)
+            names.links[text] = usual or self._find_block(kind, text)
 
     def _find_block(self, kind: LinkKind, text: str) -> str:
         """Find the name of the block that a link means, or a free one. Both firms arrive at the same."""
