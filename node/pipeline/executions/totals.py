@@ -137,12 +137,13 @@ def _check_known_fill(
     expected = add([own.filled if is_overtaken else own.total, new], [old])
     if stated.quantity != expected.quantity:
         # Fills may have followed that were not sent.
-        may_have_more = not own.has_ended and stated.quantity > expected.quantity
-        return (
-            ChangeOutcome(stated, ChangeFit.POSSIBLE)
-            if may_have_more
-            else ChangeOutcome(expected, ChangeFit.CONTRADICTED)
-        )
+        if not own.has_ended and stated.quantity > expected.quantity:
+            return ChangeOutcome(stated, ChangeFit.POSSIBLE)
+        # Fills that were not sent may have been busted too. On another day, the numbers may have recurred.
+        is_own_day = {*change.days, change.sent_on or own.days[0]} <= {*own.days}
+        if is_own_day and add([own.filled, new], [old]).quantity <= stated.quantity < expected.quantity:
+            return ChangeOutcome(stated, ChangeFit.UNLIKELY)
+        return ChangeOutcome(expected, ChangeFit.CONTRADICTED)
     is_repriced = abs(expected.price - own.total.price) > max(own.step, change.step)
     is_stale = is_repriced and not is_overtaken and stated == own.total
     if is_stale or not _is_equal(stated, expected, _find_margin(change, own, is_coarse=True)):

@@ -340,7 +340,7 @@ class ExecutionIntake:
             keeper.enter(item.execution)
 
     def take_rewritten(self, raw: StoredArrival, ready: ParsedSubmission, result: RewriteResult) -> None:
-        """Enter a valid report that the rewrites have not rejected, before it is queued."""
+        """Enter a valid report that the rewrites have placed, before it is queued or answered."""
         if (
             ready.is_resend
             or not (execution := load_execution(ready.echo))
@@ -349,6 +349,10 @@ class ExecutionIntake:
             return
         if isinstance(result, Repeat | LocalRecord):
             keeper.enter(execution, is_notice=isinstance(result, Repeat))
+        # Only its order's confirmations are wrong, so later reports and bookings are judged by its totals.
+        elif isinstance(result, Doubt) and execution.is_change and not result.between:
+            keeper.hold(execution)
+            keeper.enter(execution)
         elif isinstance(result, Submission):
             report = result.messages[0]
             if execution.is_change or not find_holder(self._connection, report, report.reference):
