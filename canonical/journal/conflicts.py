@@ -22,7 +22,7 @@ from canonical.journal.entry import AgreedLine, Entry, Line, Subject
 from canonical.journal.objections import Objection, ObjectionCheck
 from canonical.journal.raises import find_raise
 from canonical.journal.reports import find_shortfalls, total_trade
-from canonical.journal.stances import NEGATIVE
+from canonical.journal.stances import NEGATIVE, StanceKind
 from canonical.journal.withdrawals import Withdrawals
 from canonical.journal.working_orders import UncoveredOrder, find_uncovered
 from canonical.message import Role
@@ -74,6 +74,7 @@ class Conflict(NamedTuple):
 
     position: of the last entry that it rests on. sources: of that message, and of the one that has ended it.
     is_tied: a result, an order number or a reference ties the message to the trade. Else it resembles it.
+    cancels: the objection is a rejected cancellation.
     """
 
     trade: str
@@ -86,6 +87,7 @@ class Conflict(NamedTuple):
     stated: Figures | None = None
     sources: tuple[str, ...] = ()
     is_tied: bool = True
+    cancels: bool = False
 
 
 def find_conflicts(
@@ -123,7 +125,8 @@ def _describe_objection(found: Objection) -> Conflict:
     cause = Cause.OBJECTED if stance.kind in NEGATIVE else Cause.CHANGE_REJECTED
     agreed = Figures(fund.revision.subject, fund.agreed.line)
     names = (stance.reference, agreed, agreed, (entry.source,))
-    return Conflict(fund.trade.id, entry.author, cause, Effect.HOLD, entry.position, *names)
+    cancels = stance.kind is StanceKind.CANCELS
+    return Conflict(fund.trade.id, entry.author, cause, Effect.HOLD, entry.position, *names, cancels=cancels)
 
 
 def _describe_uncovered(trade: Trade, found: UncoveredOrder) -> Conflict:

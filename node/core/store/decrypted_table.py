@@ -76,7 +76,7 @@ def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the submissions listed in `gone`, and their references."""
-    _parse_recent.cache_clear()
+    parse_recent.cache_clear()
     query = "DELETE FROM reference WHERE position IN (SELECT position FROM gone)"
     connection.execute(declare(query, "reference"))
     connection.execute(declare("DELETE FROM said WHERE position IN (SELECT position FROM gone)", "said"))
@@ -147,11 +147,12 @@ def submissions_of(
     """Return the valid submissions of a client's message. distinct: once, though several SPs carried it."""
     query = "SELECT expand(submission) FROM said WHERE source = ? AND fault IS NULL"
     rows = fetch_all(connection, declare(query, "said", text=1), source)
-    return (_parse_recent(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
+    return (parse_recent(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
 
 
 @lru_cache(maxsize=8)  # copies, checks and instructions read a trade's submissions in turn
-def _parse_recent(text: str) -> Submission:
+def parse_recent(text: str) -> Submission:
+    """Parse a stored or queued submission."""
     return SUBMISSION.validate_json(text)
 
 
@@ -471,4 +472,4 @@ def list_accepted_texts(connection: sqlite3.Connection, sources: Iterable[str], 
 
 def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:
     """Run a query now; parse each row's first column only when it is needed."""
-    return (_parse_recent(row[0]) for row in fetch_all(connection, query, *values))
+    return (parse_recent(row[0]) for row in fetch_all(connection, query, *values))

@@ -91,11 +91,12 @@ class BookKeeper:
         return True
 
     def _publish(self, report: Execution, before: OrderDay, after: OrderDay, total: Shares) -> bool:
-        """Publish a day's total if no notice will have it. Return whether the ledger has the day's totals."""
+        """Publish a day's total unless a notice checks all its trades. Return whether the ledger has it."""
         connection, was_published = self._connection, is_published(self._connection, before)
         if report.is_change:
             notice = None if was_published else find_day_notice(connection, before)
-            if notice is not None and not notice.has_funds:
+            booked = (one for day in before.days for one in list_bookings(connection, before.order, day))
+            if notice is not None and not notice.has_funds and not any(one.is_agreed for one in booked):
                 return False
             publish_change(connection, before._replace(order=after.order, days=after.days), report, total)
             return True

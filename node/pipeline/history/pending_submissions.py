@@ -19,6 +19,7 @@ from canonical.submission import SUBMISSION, Submission
 from canonical.trade import Allocation, FundFigures
 from node.core.store import outbox_table
 from node.core.store.connections import StoreConnection
+from node.core.store.decrypted_table import parse_recent
 from node.core.store.store import fetch_all
 from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.own_references import is_generated
@@ -166,9 +167,7 @@ def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
         for statement in _TABLE:
             connection.execute(statement)
         new = fetch_all(connection, _NEW, sender)
-    if rows := [
-        (sender, name, row) for row, body in new for name in _names_in(SUBMISSION.validate_json(body))
-    ]:
+    if rows := [(sender, name, row) for row, body in new for name in _names_in(parse_recent(body.decode()))]:
         connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
 
 

@@ -19,7 +19,10 @@ from node.pipeline.inbound.steps.rewrites import apply_rewrites
 
 
 class UnchangedSubmission(NamedTuple):
-    """A serialized submission that needs no rewrite. parties: the LEIs of broker and investor."""
+    """A serialized submission that needs no rewrite. parties: the LEIs of broker and investor.
+
+    parsed: the result of an earlier `parse` in the writer.
+    """
 
     name: str
     source: str
@@ -28,9 +31,12 @@ class UnchangedSubmission(NamedTuple):
     sender: str
     parties: tuple[str, str]
     reference: str
+    parsed: ParsedSubmission | None = None
 
     def parse(self) -> ParsedSubmission:
         """Parse the bytes back into a full submission."""
+        if self.parsed is not None:
+            return self.parsed
         submission, digests = read_submission(self.plaintext)
         return ParsedSubmission(self.name, self.source, self.echo, submission, self.plaintext, digests)
 

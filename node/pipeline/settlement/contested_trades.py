@@ -1,4 +1,4 @@
-"""Find the instructions that are live although a firm has tried to cancel or correct their trade.
+"""Find the instructions that are live although a firm has tried to cancel their trade.
 
 For example, both firms cancel a purchase of 1,000 shares and book 500 instead. Their cancellations are in
 doubt, and are rejected. If the new trade were instructed beside the old one, 1,500 shares would settle.
@@ -8,7 +8,6 @@ import sqlite3
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from canonical.journal.conflicts import Cause
 from canonical.message import Role
 from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
@@ -35,7 +34,7 @@ def iter_contested(
     if not has_objections(connection, deal := name_deal(*parties, result.terms)):
         return
     conflicts = ConflictReader(state).read_deal(connection, parties, deal)
-    rejected = (one for one in conflicts if one.cause is Cause.CHANGE_REJECTED and one.trade != result.trade)
+    rejected = (one for one in conflicts if one.cancels and one.trade != result.trade)
     # One firm's answer is enough, and both nodes must ask the same.
     firms = {
         one.trade: one.firm

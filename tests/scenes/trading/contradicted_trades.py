@@ -56,6 +56,8 @@ class TradeMessages:
             "allocate": {"kind": "allocation_instruction", **trade, "allocations": lines},
             "confirm": {"kind": "confirmation", **trade, "funds": funds},
             "cancel": {"kind": "cancellation", "cancels": f"ALLOCATE-{number}"},
+            # Intake rejects it, because its remarks are no text.
+            "miscancel": {"kind": "cancellation", "cancels": f"ALLOCATE-{number}", "remarks": [0]},
             "affirm": {"kind": "affirmation", "answers": f"CONFIRM-{number}", "affirmed": True},
             "reject": {"kind": "affirmation", "answers": f"CONFIRM-{number}", "affirmed": False},
             # Intake rejects it, because it has no funds.

@@ -86,12 +86,11 @@ def rename_native(mapping: MappingFile, message: NativeMessage, names: Names) ->
     for path, table in paths:
         for text, name in table.items():
             fields = replace_text(fields, path, text, name) if text != name else fields
+    if fields == message.fields:
+        return message
     values = {one.name: getattr(message, one.name) for one in dataclasses.fields(NativeMessage)}
-    return (
-        RenamedMessage(**values | {"fields": fields}, as_sent=message)
-        if fields != message.fields
-        else message
-    )
+    values["fields"] = fields
+    return RenamedMessage(**values, as_sent=message)
 
 
 def _choose_table(names: Names, field: str) -> dict[str, str]:

@@ -110,7 +110,9 @@ class ReferenceRegister:
             match item:
                 case UnchangedSubmission():
                     named = self._name_valid(connection, client, raw, parsed := item.parse())
-                    return replace(named, item=item) if named.item is parsed else named
+                    return (
+                        replace(named, item=item._replace(parsed=parsed)) if named.item is parsed else named
+                    )
                 case ParsedSubmission() if not item.is_resend:
                     return self._name_valid(connection, client, raw, item)
                 case DirectReply() if item.answer.problems and not item.has_resolved_objections:

@@ -286,8 +286,8 @@ def _check_bookings(
     is_named = all(
         order.security and one.orders and one.orders <= {*order.client_numbers} for one in bookings
     )
-    # The totals hold the trades of a working order, and further fills may yet cover them.
-    if not bookings or (is_named and not own.has_ended):
+    # The totals hold such trades. Further fills may yet cover them, and a notice must not stay outdated.
+    if not bookings or (is_named and (before is not None or not own.has_ended)):
         return None
     if total.quantity and all(one.lines for one in bookings):
         booked = add_lines([line for one in bookings for line in one.lines])

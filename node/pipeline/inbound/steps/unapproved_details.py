@@ -10,7 +10,8 @@ where the SSI has 7001. A stated place that fits two SSIs is marked too: it may 
 import hashlib
 import json
 import sqlite3
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache, partial
 from typing import Any, Final
 
 from canonical.guest_ids import is_guest_id
@@ -28,6 +29,7 @@ from canonical.settlement.approved_details import (
     list_own_statements,
     list_unapproved,
 )
+from canonical.settlement.standing_details import StandingDetail
 from canonical.submission import Submission
 from node.consortium.network.network_file import Institution
 from node.consortium.securities.directory import SecurityDirectory
@@ -81,23 +83,22 @@ def find_unapproved(
     """List a message's details that contradict its author's present SSIs, or leave open which one applies."""
     if message.author is None:
         return []
+    find_book = cache(partial(find_ssis, connection, firm.lei))
     contradicting = [
         one
         for traded, stated in list_own_statements(message)
-        for one in list_unapproved(
-            find_ssis(connection, firm.lei, traded.account), traded, stated, message.author, firm.bic
-        )
+        for one in list_unapproved(find_book(traded.account), traded, stated, message.author, firm.bic)
     ]
-    doubtful = _iter_doubtful_places(connection, securities, firm, message)
+    doubtful = _iter_doubtful_places(find_book, securities, message)
     return [*contradicting, *(one for one in doubtful if one not in contradicting)]
 
 
 def _iter_doubtful_places(
-    connection: sqlite3.Connection, securities: SecurityDirectory, firm: Institution, message: Any
+    find_book: Callable[[str], Sequence[StandingDetail]], securities: SecurityDirectory, message: Any
 ) -> Iterator[UnapprovedDetail]:
     for part in list_parts(message):
         traded, own = describe_part(message, part), getattr(part.settlement, message.author.value, None)
-        book = find_ssis(connection, firm.lei, traded.account) if traded.place else ()
+        book = find_book(traded.account) if traded.place else ()
         if usual := find_rival_ssi(book, securities, message.terms, traded, own):
             yield UnapprovedDetail(traded.account, "settlement_place", usual.place or "", traded.place or "")
 

@@ -56,3 +56,14 @@ async def test_a_firm_answers_for_itself_if_the_objectors_provider_may_not_know(
         await firms.answer(HELD, BROKER)
         await firms.expect({}, HELD, only=BROKER)
         await firms.expect({HELD: "held"}, only=INVESTOR)
+
+
+@pytest.mark.parametrize(("change", "instructed"), [("miscancel", (1,)), ("miscorrect", (1, 2))])
+async def test_a_new_trade_waits_only_beside_one_whose_cancellation_was_rejected(
+    tmp_path: Path, change: str, instructed: tuple[int, ...]
+):
+    firms = TwoProviders(tmp_path)
+    async with running(firms.scene):
+        await firms.play(1, f"{SOUND} {change}")
+        await firms.play(2, SOUND)
+        await firms.expect({1: "sent"}, *instructed)
