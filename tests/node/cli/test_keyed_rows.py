@@ -17,6 +17,7 @@ from canonical.message import Cancellation, InvestorCalculation, Role
 from node.operations.rehearsal.stand_in import build_missing_messages
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.waiting_messages import list_sources
+from node.pipeline.inbound.register.holders import HolderReader
 
 SEEDS = int(os.environ.get("YAKUJO_TABLE_HISTORIES", "2"))
 HEADER = "Allocation ID,Action,Fund,Qty,Price,Commission,Side,Trade Date,Settle Date,ISIN,Currency"
@@ -105,8 +106,13 @@ def iter_bookings(
 @pytest.mark.parametrize("seed", range(SEEDS))
 @pytest.mark.parametrize("has_blocks", [True, False])
 @pytest.mark.parametrize("contract", [CHANGES, STATE], ids=["changes", "state"])
-def test_any_history_ends_with_the_firms_trades(links, contract: str, seed: int, *, has_blocks: bool):
+@pytest.mark.parametrize("is_same_day", [True, False])
+def test_any_history_ends_with_the_firms_trades(
+    links, monkeypatch, contract: str, seed: int, *, has_blocks: bool, is_same_day: bool
+):
     """A file starts anywhere in what was sent, so files grow, overlap or follow on. Any part comes again."""
+    if not is_same_day:  # each file comes on another day
+        monkeypatch.setattr(HolderReader, "_is_recent", lambda *_: False)
     random, book, log, files = Random(f"{contract} {has_blocks} {seed}"), {}, [], []
     bookings = iter_bookings(random, book, has_blocks=has_blocks, is_state=contract == STATE)
 

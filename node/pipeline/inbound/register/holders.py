@@ -237,7 +237,9 @@ class HolderReader:
         return self._ordered[position]
 
     def _is_recent(self, position: int) -> bool:
-        return self.is_today(archive_table.read_time_at(self._connection, position))
+        if self.is_today(archive_table.read_time_at(self._connection, position)):
+            return True
+        return position >= archive_table.count_entries(self._connection)  # a dry run has only just added it
 
     def is_today(self, moment: int) -> bool:
         """Return whether a time in microseconds is of the present working day."""
