@@ -131,7 +131,7 @@ def test_only_an_instruction_that_had_rightly_left_may_hold_another_trade_one_by
     assert len(list_burst_differences([left_early, (open_trade(items=[ITEM]), sent)])) == 1
 
 
-GATE_SEEDS = (*range(2000, 2045), 1091, 3071, 3112)
+GATE_SEEDS = (*range(2000, 2045), 1091, 3071, 3112, 5004, 5014)
 
 
 @pytest.mark.heavy

@@ -44,6 +44,7 @@ class Claim:
     answered: the counterparty's that it responds to. links: its `BLOCK_LINKS`.
     reader: the role of the firm for which it is read.
     is_table: it is a table's rows. restates: their number means the same trade although no mark says so.
+    has_versions: as an amendment, it may have the reference that it replaces.
     """
 
     trade: TradeOutline
@@ -55,6 +56,7 @@ class Claim:
     is_acceptance: bool = False
     is_table: bool = False
     restates: bool = False
+    has_versions: bool = False
 
     @property
     def is_statement(self) -> bool:

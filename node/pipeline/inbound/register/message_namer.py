@@ -199,7 +199,7 @@ class MessageNamer:
         names.namesakes = tuple(one.name for one in holders if one.state is HolderState.SUBMITTED)
         if text != stem:
             return
-        if text in names.changed and (claim.is_table or self._about[-1].is_recent):
+        if text in names.changed and (claim.is_table or claim.has_versions or self._about[-1].is_recent):
             names.own[text] = names.changed[text]  # an amendment that keeps its reference
             return
         uses = {one: compare_uses(claim, self._trade_date, one) for one in holders if is_citable(one)}

@@ -54,6 +54,7 @@ from node.pipeline.inbound.register.ledger_names import (
 )
 from node.pipeline.inbound.register.message_namer import MessageNamer, Names, OpenCitation
 from node.pipeline.inbound.steps.rewrite_types import Doubt
+from node.pipeline.inbound.steps.traits import may_reuse_reference
 from node.pipeline.inbound.stored_sources import ReadItem
 from node.pipeline.tables.changed_trades import CHANGED_TRADES, load_changes
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
@@ -153,6 +154,7 @@ class ReferenceRegister:
         ):
             repeated = self._read_again(client, raw, ready.name, ready.source)
             claim = replace(claim, trade=replace(repeated, counterparty=claim.trade.counterparty))
+        claim = replace(claim, has_versions=claim.is_statement and may_reuse_reference(client, ready.name))
         namer = self._open(connection, client, claim, is_resolved=raw is None)
         names = namer.name_all()
         named = ready if names.is_plain else rename_submission(ready, names)
