@@ -21,6 +21,7 @@ from canonical.journal.objections import shorten_digest
 from canonical.message import Role
 from canonical.trade import Side
 from node.pipeline.executions.records import NOTHING, Execution, Order, OrderDay, digest
+from node.pipeline.executions.totals import add
 from node.pipeline.trade_notes.clearance import Clearance, request_clearance
 from node.pipeline.trade_notes.objections import OBJECTION, list_order_totals
 
@@ -86,8 +87,12 @@ def find_misfit(own: OrderDay, booked: Line) -> Shares | None:
     # The matching compares a booking of the whole order with its notice.
     if not own.has_all_fills or booked.quantity >= total.quantity:
         return None
-    # Whichever fills make up a part, its average lies between their prices.
-    nearest = min(max(booked.price, own.prices[0]), own.prices[-1])
+    # Whichever fills make up a part, its average lies between their prices, and so does that of the rest.
+    rest = total.quantity - booked.quantity
+    highest, lowest = (
+        add([own.filled], [Shares(rest, one)]).price for one in (own.prices[0], own.prices[-1])
+    )
+    nearest = min(max(booked.price, own.prices[0], lowest), own.prices[-1], highest)
     return Shares(booked.quantity, nearest) if abs(nearest - booked.price) >= booked.step else None
 
 

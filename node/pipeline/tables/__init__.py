@@ -30,6 +30,7 @@ From rows to messages:
     rows, unread                       read the cells, and watch the text that is not read
     bonds, conversions, order_formats  read a bond's terms, a second currency and order formats
     rates, rounding, charges           work out each fund's charges and net amount
+    row_days                           tells the trades of several days apart that have one number
     row_groups, drafts                 group rows into trades, and build the messages
     totals, summary                    check the stated sums; summarise for the preview
     other_rows                         decides which rows can be trades, and so may stop others

@@ -52,6 +52,7 @@ from node.pipeline.tables.meanings import (
 from node.pipeline.tables.order_formats import add_order_formats
 from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.rates import apply_rates
+from node.pipeline.tables.row_days import assign_days
 from node.pipeline.tables.row_keys import group_rows
 from node.pipeline.tables.rows import NEW, Row, describe_place
 from node.pipeline.tables.units import OF_BLOCK
@@ -162,6 +163,8 @@ class Draft:
 
 def build_drafts(layout: Layout, rows: Sequence[Row], others: Sequence[Row] = ()) -> list[Draft]:
     """Return the trades in the order of their first rows. others: can be no trades, and each stand alone."""
+    if layout.contract.sampled:  # a link's file
+        assign_days(rows)
     versions = (version for own in (rows, *([row] for row in others)) for version in group_rows(layout, own))
     drafts = sorted((Draft(*version) for version in versions), key=lambda draft: draft.line)
     for draft in drafts:

@@ -226,7 +226,7 @@ def _list_keys(draft: Draft, rows: RowIdentity) -> list[object]:
     """List the keys that a draft shares with other versions of its trade, and with similar trades."""
     if draft.group:  # keyed rows are joined one by one, when they are applied
         return []
-    party, own = draft.terms.get(COUNTERPARTY), rows.figures
+    party, own = (draft.terms.get(COUNTERPARTY), draft.rows[0].day), rows.figures
     if rows.is_numbered:
         return [(party, one) for one in dict.fromkeys((draft.target, draft.reference))]
     shared = (

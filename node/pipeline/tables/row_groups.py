@@ -58,7 +58,8 @@ def iter_versions(layout: Layout, rows: Sequence[Row]) -> Iterator[Version]:
     is_split = any(one.basis == PER_TRADE for one in layout.units.values())
     rows = _unify_record_actions(rows) if layout.table.of_fund else rows
     for run in sorted(_iter_runs(layout, rows), key=lambda one: one[0].line):
-        key, version = run[0].values.get(REFERENCE) or get_terms(run[0]), Version(run, run[0].line)
+        key = (run[0].values[REFERENCE], run[0].day) if REFERENCE in run[0].values else get_terms(run[0])
+        version = Version(run, run[0].line)
         is_whole = bool(layout.table.of_fund) and run[0].values[ACTION] == AMEND  # its record lists all funds
         if key in latest and ACCOUNT in layout.columns and not is_split and not is_whole:
             version = _keep_other_funds(latest[key], run) or version
@@ -98,7 +99,7 @@ def _iter_runs(layout: Layout, rows: Sequence[Row]) -> Iterator[list[Row]]:
     for row in rows:
         share = (get_terms(row), row.values.get(ACCOUNT), row.values.get(QUANTITY))
         if REFERENCE in row.values or ACCOUNT not in layout.columns:
-            groups[(row.values.get(REFERENCE, row.line),)].append(row)
+            groups[row.values.get(REFERENCE, row.line), row.day].append(row)
         elif row.values[ACTION] == CANCEL and share not in booked:  # of a trade in an earlier file
             groups[share[0], CANCEL].append(row)
         else:

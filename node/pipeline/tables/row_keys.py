@@ -1,8 +1,8 @@
 """Groups a file's rows that each have a key. A group is applied as a whole, or rejected as a whole.
 
-Without block numbers, all changes to one security with one counterparty are one group, whatever their prices,
-because their terms may have been equal before. A fund's second fill is then a block of its own, because its
-key could not be found inside a sum.
+Without block numbers, all changes to one security of one day with one counterparty are one group, whatever
+their prices, because their terms may have been equal before. A fund's second fill is then a block of its own,
+because its key could not be found inside a sum.
 """
 
 from collections import Counter, defaultdict
@@ -74,11 +74,11 @@ def _iter_names(row: Row) -> Iterator[Hashable]:
     """Yield what a row may share with the other rows of its block."""
     values, party = row.values, row.values.get(COUNTERPARTY)
     own = values.get(REFERENCE) or values.get(ALLOCATION_ID)
-    yield from ((party, one) for one in (own, values.get(EARLIER)) if one)
+    yield from ((party, one, row.day) for one in (own, values.get(EARLIER)) if one)
     if REFERENCE not in values:
         yield get_terms(row)
         if values[ACTION] != NEW or row.is_restated:  # their terms may have been equal before the change
-            yield party, values.get(SECURITY), AMEND
+            yield party, values.get(SECURITY), AMEND, row.day
 
 
 def _resolve_cited_rows(layout: Layout, group: Sequence[Row]) -> Iterator[Row]:

@@ -1,7 +1,7 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
@@ -148,6 +148,7 @@ class Row:
     is_restated: bool = False
     is_reversal: bool = False  # a blotter's negative row, which ends an equal row
     can_be_trade: bool = True  # see `other_rows`
+    day: Hashable = None  # see `row_days`
 
     @property
     def line(self) -> int:

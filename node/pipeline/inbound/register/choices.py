@@ -119,12 +119,21 @@ def _is_replacement(holder: Holder) -> bool:
 def _check_only_holder(change: Claim, holder: Holder) -> OneHolder | Unclear:
     """Let a change have other dates or other terms, but not both: its own trade may never have arrived."""
     day, differences = change.trade.trade_date, holder.compare(change) - {Term.COUNTERPARTY}
-    if day is None or holder.has_date(day) or holder.state is not HolderState.SUBMITTED:
+    if holder.has_date(day) or holder.state is not HolderState.SUBMITTED:
         return OneHolder(holder)
+    if day is None:
+        return _check_numbers(change, holder)
     # A day of sending, or a mistyped trade date, leaves the settlement date as it was.
     if holder.settles_on(change.trade.settlement_date):
         differences &= DEAL
     return Unclear((holder,)) if differences else OneHolder(holder)
+
+
+def _check_numbers(claim: Claim, holder: Holder) -> OneHolder | Unclear:
+    """Let no other order or block number contradict a citation that has no date to speak for its holder."""
+    is_dated = holder.has_date(claim.trade.trade_date)
+    is_other = not is_dated and not holder.compare(claim).isdisjoint((Term.ORDER, Term.BLOCK))
+    return Unclear((holder,)) if is_other else OneHolder(holder)
 
 
 def _has_both_dates(change: Claim, holder: Holder) -> bool:
@@ -160,7 +169,7 @@ def choose_answered(response: Claim, holders: Sequence[Holder]) -> OneHolder | U
     A response corrects nothing, and most repeat only the trade date. So that date counts as a term.
     """
     if len(holders) == 1:
-        return OneHolder(holders[0])
+        return _check_numbers(response, holders[0])
     fitting = [one for one in holders if not one.compare(response)]
     if (day := response.trade.trade_date) is not None:
         fitting = [one for one in fitting if one.has_date(day)]

@@ -203,17 +203,18 @@ class MessageNamer:
             names.own[text] = names.changed[text]  # an amendment that keeps its reference
             return
         uses = {one: compare_uses(claim, self._trade_date, one) for one in holders if is_citable(one)}
-        if same := [one for one in uses if uses[one] is Use.SAME]:
-            self._about.append(same[0])
-            names.own[text] = same[0].name
-        else:
-            taken = {one.name for one in holders}
-            names.own[text] = next(one for one in self._iter_names(text) if one not in taken)
+        same = [one for one in uses if uses[one] is Use.SAME]
+        self._about += same[:1]
+        names.own[text] = self._choose_name(text, holders, same)
         # A message that has waited finds itself among the holders.
         if all(one.state is not HolderState.SUBMITTED for one in same):
             self._doubt_moved(text, [one for one in uses if uses[one] is Use.MOVES_DATE])
         if text in claim.changed and text not in names.changed and claim.is_statement:
             names.changed[text] = names.own[text]
+
+    def _choose_name(self, text: str, holders: Sequence[Holder], same: Sequence[Holder]) -> str:
+        taken = {one.name for one in holders}
+        return same[0].name if same else next(one for one in self._iter_names(text) if one not in taken)
 
     def _iter_names(self, text: str) -> Iterator[str]:
         return chain((text,), iter_dated_names(text, self._day))
@@ -254,7 +255,20 @@ class MessageNamer:
         elif self._trade_date is not None:
             claim = replace(self._claim, trade=replace(self._claim.trade, counterparty=names.counterparty))
             usual = self._reader.find_usual_block(claim, kind, text, self._trade_date)
-            names.links[text] = usual or self._find_block(kind, text)
+            names.links[text] = usual or self._name_like_head(kind, text) or self._find_block(kind, text)
+
+    def _name_like_head(self, kind: LinkKind, text: str) -> str:
+        """Name a fund's link as its block's own message is named, if the firm gives both one reference."""
+        if (
+            kind is not OWN_BLOCK[self._client.institution.role]
+            or self._claim.changed
+            or self._claim.answered
+        ):
+            return ""
+        holders = self._list_own(text)
+        if not any((kind, one.name) in one.claim.links for one in holders):
+            return ""
+        return self._choose_name(text, holders, [one for one in holders if one.has_date(self._trade_date)])
 
     def _find_block(self, kind: LinkKind, text: str) -> str:
         """Find the name of the block that a link means, or a free one. Both firms arrive at the same."""

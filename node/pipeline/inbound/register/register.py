@@ -347,16 +347,21 @@ def _with_rows(claim: Claim, echo: dict[str, str]) -> Claim:
         if claim.is_statement
         else with_figures(claim, rows.figures if IDENTITY in echo else keyed[0].cancels)
     )
-    is_change = rows.start != NEW or any(one.mark in (Mark.AMEND, Mark.CANCEL) for one in keyed[:1])
+    # What the file itself has booked above is no earlier trade.
+    first_marks = {one.key: one.mark for one in reversed(keyed)}
+    changed = [one.key for one in keyed if first_marks[one.key] in (Mark.AMEND, Mark.CANCEL)]
+    is_change = bool(changed) if keyed else rows.start != NEW
     keys = [one.key for one in keyed] or sorted(rows.figures.allocation_ids)
+    is_moved = any(one.trade_date != claim.trade.trade_date for one in rows.history)
     cited = (*claim.changed, *rows.targets, *claim.own[:1]) if is_change else ()
     return replace(
         claim,
         own=tuple(dict.fromkeys((*claim.own, *keys))),
-        changed=tuple(dict.fromkeys(cited if rows.is_numbered or not is_change else (*cited, *keys[:1]))),
+        changed=tuple(
+            dict.fromkeys(cited if rows.is_numbered or not is_change else (*cited, *(changed or keys)[:1]))
+        ),
         is_table=True,
-        restates=rows.holds_state
-        or (not is_change and (bool(rows.history) or any(one.mark is not Mark.NEW for one in keyed))),
+        restates=rows.holds_state or (not is_change and is_moved),
     )
 
 

@@ -1,0 +1,55 @@
+"""Tells apart the trades of several days that have one number or allocation ID in a link's file.
+
+Each day's rows then come as if in a file of their own, and the register of references finds their trade.
+Rows stay together if they differ only in the trade date, which may be a correction, a typo or the day of
+sending.
+"""
+
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from typing import Final
+
+from node.pipeline.tables.column_guess import COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.tables.meanings import ALLOCATION_ID, PRICE, REFERENCE, SETTLEMENT_DATE, TRADE_DATE
+from node.pipeline.tables.rows import Row
+
+_USES_MAX: Final = 100  # of one name, with which a row is compared
+
+
+def assign_days(rows: Sequence[Row]) -> None:
+    """Set each row's `day`: the trade date of the first row of its trade."""
+    uses = defaultdict[Hashable, dict[Hashable, Row]](dict)
+    for row in sorted(rows, key=lambda one: TRADE_DATE not in one.values):
+        names = _list_names(row)
+        earlier = [one for name in names for one in [*uses[name].values()][-_USES_MAX:]]
+        row.day = _choose_day(row, earlier) if names else None
+        for name in names:
+            uses[name][_read_dates(row)] = row
+
+
+def _list_names(row: Row) -> list[Hashable]:
+    values = row.values
+    names = values.get(REFERENCE) or values.get(ALLOCATION_ID), values.get(EARLIER)
+    return [(values.get(COUNTERPARTY), one) for one in names if one]
+
+
+def _read_dates(row: Row) -> Hashable:
+    return row.values.get(TRADE_DATE), row.values.get(SETTLEMENT_DATE)
+
+
+def _choose_day(row: Row, earlier: Sequence[Row]) -> Hashable:
+    own = row.values.get(TRADE_DATE)
+    alike = [one for one in earlier if _may_be_misdated(row, one)]
+    if own is None:  # it must not choose between two days
+        days = {one.day for one in alike or earlier}
+        return days.pop() if len(days) == 1 else None
+    same = [one for one in earlier if one.values[TRADE_DATE] == own]
+    best = [one for one in alike if one.values[TRADE_DATE] == own] or alike or same
+    return best[-1].day if best else own
+
+
+def _may_be_misdated(row: Row, other: Row) -> bool:
+    """Tell whether two rows have one security and settlement date or, without that date, one price."""
+    has_dates = SETTLEMENT_DATE in row.values and SETTLEMENT_DATE in other.values
+    compared = SECURITY, SETTLEMENT_DATE if has_dates else PRICE
+    return all(len({row.values.get(one), other.values.get(one)} - {None}) <= 1 for one in compared)
