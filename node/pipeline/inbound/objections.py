@@ -72,7 +72,9 @@ class ObjectionPublisher:
         """Publish the objections of a message that intake has answered."""
         codes = [code_of(problem.text) for problem in reply.answer.problems]
         stances = [*self._list_table_changes(reply, codes)] if codes else []
-        stances = self._drop_outdated(reply.echo, stances or [*reply.objections])
+        if reply.has_resolved_objections or not stances:  # a doubt's holders are more than a row can name
+            stances += reply.objections
+        stances = self._drop_outdated(reply.echo, stances)
         if stances and not any(one.get("code") in _OUTDATED for one in codes):
             deal = StatedDeal.model_validate_json(reply.echo.get(STATED_DEAL, "{}"))
             other = deal.counterparty.lei if deal.counterparty else None

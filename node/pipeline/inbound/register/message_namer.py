@@ -209,8 +209,9 @@ class MessageNamer:
         # A message that has waited finds itself among the holders.
         if all(one.state is not HolderState.SUBMITTED for one in same):
             self._doubt_moved(text, [one for one in uses if uses[one] is Use.MOVES_DATE])
-        if text in claim.changed and text not in names.changed and claim.is_statement:
-            names.changed[text] = names.own[text]
+        # It changes only its own earlier version, which may stand above it in its file.
+        if claim.is_table or (text in claim.changed and claim.is_statement):
+            names.changed.setdefault(text, names.own[text])
 
     def _choose_name(self, text: str, holders: Sequence[Holder], same: Sequence[Holder]) -> str:
         taken = {one.name for one in holders}

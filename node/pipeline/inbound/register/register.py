@@ -353,7 +353,8 @@ def _with_rows(claim: Claim, echo: dict[str, str]) -> Claim:
     is_change = bool(changed) if keyed else rows.start != NEW
     keys = [one.key for one in keyed] or sorted(rows.figures.allocation_ids)
     is_moved = any(one.trade_date != claim.trade.trade_date for one in rows.history)
-    cited = (*claim.changed, *rows.targets, *claim.own[:1]) if is_change else ()
+    others = (one for one in (*claim.changed, *rows.targets) if rows.is_numbered and one not in claim.own)
+    cited = (*claim.changed, *rows.targets, *claim.own[:1]) if is_change else tuple(others)
     return replace(
         claim,
         own=tuple(dict.fromkeys((*claim.own, *keys))),

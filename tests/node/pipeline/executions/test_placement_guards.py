@@ -236,6 +236,8 @@ TWO_PRICES = [TUESDAY[0], f"{TUESDAY[1]} 31=107 6=104"]
         (TWO_PRICES, 300, "107.004", True),
         (TWO_PRICES, 300, "107.01", False),
         (TWO_PRICES, 300, "99.99", False),
+        (TWO_PRICES, 600, "107", False),  # the rest would cost less than any fill
+        (TWO_PRICES, 600, "100", False),  # or more
         (TWO_PRICES[1:], 300, "90", True),  # a fill is missing
         (TWO_PRICES, 700, "90", True),  # the matching compares the whole order
     ],

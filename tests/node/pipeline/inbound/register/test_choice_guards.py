@@ -58,10 +58,14 @@ def name(choice):
 MONDAY, TUESDAY, TWIN = holder("mon", claim(MON)), holder("tue", claim(TUE, 450)), holder("tue", claim(TUE))
 OTHER_SHARE = holder("tue", claim(TUE, 450, isin="Z"))
 WAITING = holder("tue", bare(STATES, TUE), state=HolderState.WAITING)
+ORDERED = holder("mon", claim(MON, orders=("o=1",), block="K1"))
 BOTH = ["mon", "tue"]
 CHANGES = {
     "the only holder, with other figures": (cancel(MON, 1), [MONDAY], "mon"),
     "the only holder, without a date": (cancel(None, 1), [MONDAY], "mon"),
+    "but not with another order too": (cancel(None, orders=("o=2",)), [ORDERED], ["mon"]),
+    "or another block": (cancel(None, block="K2"), [ORDERED], ["mon"]),
+    "another order with its date": (cancel(MON, orders=("o=2",)), [ORDERED], "mon"),
     "the only holder gets other dates": (claim(TUE), [MONDAY], "mon"),
     "or another trade date and size": (claim(TUE, 450, settlement_date=WED), [MONDAY], "mon"),
     "but not other dates and another size": (claim(TUE, 450), [MONDAY], ["mon"]),
@@ -148,6 +152,8 @@ def test_a_change_means_the_one_holder_that_fits(case):
 ACCEPTED = holder("mon", claim(MON), accepted=True)
 YES, NO = bare(AFFIRMS, is_acceptance=True), bare(AFFIRMS)
 RESPONSES = {
+    "the only holder has another order": (claim(None, kinds=AFFIRMS, orders=("o=2",)), [ORDERED], ["mon"]),
+    "but its date": (claim(MON, kinds=AFFIRMS, orders=("o=2",)), [ORDERED], "mon"),
     "the only holder": (bare(AFFIRMS, TUE), [MONDAY], "mon"),
     "its trade date": (bare(AFFIRMS, TUE), [MONDAY, TWIN], "tue"),
     "nobody's date": (bare(AFFIRMS, WED, is_acceptance=True), [ACCEPTED, TWIN], BOTH),

@@ -371,3 +371,14 @@ async def test_the_holders_are_known_without_the_nodes_own_records(tmp_path, eve
         )
         once = {one[1]: (one[2], int(one[3])) for one in found}  # a restored node repeats them, so marked
         assert sorted(once.values()) == [("CANC", 700), ("NEWM", 50), ("NEWM", 300), ("NEWM", 700)]
+
+
+async def test_a_setr_block_is_cancelled_whole_under_a_name_that_was_cancelled_yesterday(tmp_path):
+    async with open_days(tmp_path) as days:
+        for block, cited in ((THURSDAY, "K1"), (FRIDAY, "K1(20261120)")):
+            answers = await days.say(INVESTOR, "setr", block, "K1")
+            assert "waits for" not in "".join(answers.values())
+            await days.say(INVESTOR, "setr", block, f"C{block.quantity}", action=CANCEL, earlier=cited)
+            days.pass_night()
+        await days.say(BROKER, "AS", FRIDAY, "S1")
+        assert (list_instructed(days), list_rejected(days)) == ([], [])
