@@ -351,7 +351,8 @@ class CorrectableMessage:
             if size > LATER_BYTES_MAX and isinstance(client, TableClient):
                 yield None
                 return
-            for one, source in decode_with_sources(client, "", stored, self._parser):
+            digest = hashlib.sha256(stored).hexdigest()
+            for one, source in decode_with_sources(client, digest, stored, self._parser):
                 if not any(map(self._is_other_trade, decrypted_table.submissions_of(connection, source))):
                     yield {"", *map(str, read_references(client, one, source)), *_list_names(one)}
 
