@@ -352,6 +352,14 @@ async def test_the_page_says_why_it_cannot_correct(tmp_path, case):
         assert not page.xpath(".//button")
 
 
+async def test_another_days_trade_under_its_reference_is_no_obstacle(tmp_path):
+    other_trade = ("75=20261120", "75=20261119"), ("48=JP3633400001", "48=JP3435000009")
+    async with open_firms(tmp_path) as firms:
+        await firms.broker.arrives(confirm("S1", BAD_DATE), confirm("S1", *other_trade, order="O2"))
+        assert await firms.broker.correct(DATE) == "done"
+        assert await firms.broker.queue("rejected") == []
+
+
 async def test_a_reversing_row_never_becomes_a_new_trade(tmp_path):
     async with open_firms(tmp_path, manager=table_client(tmp_path)) as firms:
         manager = firms.manager
