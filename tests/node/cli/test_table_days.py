@@ -16,7 +16,7 @@ KEYS = {"numbers": 'key = "reference"', "both": 'key = "allocation_id"', "IDs": 
 
 
 def write(steps: str, style: str) -> bytes:
-    """Write each step's rows: +a books Thursday's trade, ~A gives it another price, and -b cancels Friday's."""
+    """Write each step's rows: +a books Thursday's trade, ~A reprices it, and -b cancels Friday's."""
     rows = [
         f"T1,AL{fund},{ACTIONS[sign]},F{fund},{fund * PRICES[name.lower()]},{PRICES[name]},"
         f"{100 ** (fund - 1)}.00,Buy,{DATES[name.lower()]},US5949181045,USD"
