@@ -22,19 +22,17 @@ def assign_days(rows: Sequence[Row]) -> None:
     for row in sorted(rows, key=lambda one: TRADE_DATE not in one.values):
         names = _list_names(row)
         earlier = [one for name in names for one in [*uses[name].values()][-_USES_MAX:]]
-        row.day = _choose_day(row, earlier) if names else None
+        row.day = (
+            _choose_day(row, [one for one in earlier if _agree(row, one, COUNTERPARTY)]) if names else None
+        )
         for name in names:
-            uses[name][_read_dates(row)] = row
+            uses[name][tuple(map(row.values.get, (COUNTERPARTY, TRADE_DATE, SETTLEMENT_DATE)))] = row
 
 
 def _list_names(row: Row) -> list[Hashable]:
     values = row.values
     names = values.get(REFERENCE) or values.get(ALLOCATION_ID), values.get(EARLIER)
-    return [(values.get(COUNTERPARTY), one) for one in names if one]
-
-
-def _read_dates(row: Row) -> Hashable:
-    return row.values.get(TRADE_DATE), row.values.get(SETTLEMENT_DATE)
+    return [one for one in names if one]
 
 
 def _choose_day(row: Row, earlier: Sequence[Row]) -> Hashable:
@@ -52,4 +50,8 @@ def _may_be_misdated(row: Row, other: Row) -> bool:
     """Tell whether two rows have one security and settlement date or, without that date, one price."""
     has_dates = SETTLEMENT_DATE in row.values and SETTLEMENT_DATE in other.values
     compared = SECURITY, SETTLEMENT_DATE if has_dates else PRICE
-    return all(len({row.values.get(one), other.values.get(one)} - {None}) <= 1 for one in compared)
+    return all(_agree(row, other, one) for one in compared)
+
+
+def _agree(row: Row, other: Row, meaning: str) -> bool:
+    return len({row.values.get(meaning), other.values.get(meaning)} - {None}) <= 1
