@@ -314,6 +314,10 @@ class WeekPlayer:
         }
         for broker in sorted({trade.broker for trade in due}):
             await self._act(person("clerk", self.members[broker].lei, "act"), due, (Act.CONFIRM,))
+        # Nobody instructs by hand, which the firms are asked if a queued trade is released a day late.
+        late = {trade for trade in self.queued if trade.sound}
+        for code in sorted({code for one in late for code in (one.broker, one.manager)} & set(self.members)):
+            await self._act(person("clerk", self.members[code].lei, "act"), late, (Act.NOT_INSTRUCTED,))
 
     async def _act(self, user: User, trades: set[Trade], acts: Collection[Act]) -> None:
         """Press a button of some trades in a user's queue, if the page offers it."""
