@@ -209,13 +209,12 @@ class SendingDetails(NamedTuple):
     """What a message says about its own sending. fields: those that are no part of its content.
 
     time: the digits of the time of the sender's decision; empty if it states none. is_marked: as a possible
-    resend. has_first_time: the message shows that its time has not changed since it was first sent.
+    resend.
     """
 
     fields: Mapping[str, Any]
     time: str = ""
     is_marked: bool = False
-    has_first_time: bool = False
 
 
 class FormatSettings(BaseModel):

@@ -255,6 +255,7 @@ BulkAction = Literal[
     "recalculate",
     "not_instructed",
     "instructed_by_hand",
+    "confirm_figures",
 ]
 By = Literal["quantity", "gross"]
 Capacity = Literal[
@@ -291,6 +292,7 @@ Exclusion = Literal[
     "needs_amendment",
     "not_proved",
     "not_late",
+    "no_objection",
     "no_proposal",
     "own_proposal",
     "several_proposals",

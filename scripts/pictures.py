@@ -157,7 +157,14 @@ READERS: dict[tuple[EntryKind, ...], tuple[str, tuple[str, str, str]]] = {
         ("the sender's only", NO, NO),
     ),
     (EntryKind.WORD,): ("Notes on a trade", PARTIES),
-    (EntryKind.DEED, EntryKind.CUSTODIAN, EntryKind.ANSWER_PACK, EntryKind.DISPATCH, EntryKind.OWN_KEY): (
+    (
+        EntryKind.DEED,
+        EntryKind.DOUBT,
+        EntryKind.CUSTODIAN,
+        EntryKind.ANSWER_PACK,
+        EntryKind.DISPATCH,
+        EntryKind.OWN_KEY,
+    ): (
         "Staff actions, custodian messages",
         ("one side's only", NO, NO),
     ),

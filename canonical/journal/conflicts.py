@@ -74,7 +74,7 @@ class Conflict(NamedTuple):
 
     position: of the last entry that it rests on. sources: of that message, and of the one that has ended it.
     is_tied: a result, an order number or a reference ties the message to the trade. Else it resembles it.
-    cancels: the objection is a rejected cancellation.
+    cancels: the objection is a rejected cancellation. content: that of its `Stance`.
     """
 
     trade: str
@@ -88,6 +88,7 @@ class Conflict(NamedTuple):
     sources: tuple[str, ...] = ()
     is_tied: bool = True
     cancels: bool = False
+    content: str = ""
 
 
 def find_conflicts(
@@ -126,7 +127,8 @@ def _describe_objection(found: Objection) -> Conflict:
     agreed = Figures(fund.revision.subject, fund.agreed.line)
     names = (stance.reference, agreed, agreed, (entry.source,))
     cancels = stance.kind is StanceKind.CANCELS
-    return Conflict(fund.trade.id, entry.author, cause, Effect.HOLD, entry.position, *names, cancels=cancels)
+    conflict = Conflict(fund.trade.id, entry.author, cause, Effect.HOLD, entry.position, *names)
+    return conflict._replace(cancels=cancels, content=stance.content)
 
 
 def _describe_uncovered(trade: Trade, found: UncoveredOrder) -> Conflict:

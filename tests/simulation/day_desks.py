@@ -1,5 +1,6 @@
 """The desks of a story of three days, whose references may start at 1 each day."""
 
+import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
@@ -7,7 +8,7 @@ from datetime import date
 
 from day_habits import DayHabits
 from desk_messages import CANCEL, Draft, read_confirmation
-from desk_truth import Block
+from desk_truth import LARGE_FUND, Block
 from simulated_desks import ROLES, Desk, Outgoing
 
 DAYS = (date(2026, 11, 24), date(2026, 11, 25), date(2026, 11, 26))
@@ -88,3 +89,20 @@ class DayDesk(Desk):
         if booking not in self._groups:
             self._groups[booking] = self._names.take("mt-blocks", f"G{self._counter[1]}")
         return self._groups[booking] if self._day_habits["mt-blocks"] != "missing" else ""
+
+
+def spoil(message: Outgoing, mishap: str, cited: str) -> Outgoing:
+    """Mistype the reference that a change cites, drop its side, or give it a fund that nobody has added."""
+    is_table = message.client.endswith("csv")
+    text = message.raw.decode(encoding := "cp932" if is_table else "utf-8")
+    if mishap == "mistyped-reference":
+        head, _, tail = text.rpartition(cited)
+        text = f"{head}{cited[:-1]}X{tail}"
+    elif mishap == "late-code":
+        text = re.sub(rf"\b{LARGE_FUND}\b", "DX", text)
+    elif is_table:
+        text = re.sub(r"(?m),[^,\r\n]*(?=\r?$)", "", text)
+    else:
+        text = re.sub(r"\x0154=\d|<Sd>.*?</Sd>", "", text)
+    raw = text.encode(encoding)
+    return message._replace(raw=raw, label=f"{message.label} ({mishap})")

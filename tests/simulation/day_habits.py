@@ -97,6 +97,13 @@ HABITS: Mapping[str, Habit] = {
         ("right", "corrected"),
         lambda one: not one.sends_fills and one.desks.notice == "none",
     ),
+    "mishap": Habit(
+        "why the manager's first correction is not applied, before the broker confirms the old figures",
+        ("none", "mistyped-reference", "missing-column", "late-code", "overtakes"),
+        lambda one: (
+            one.desks.allocation not in AFFIRMING and not one.sends_fills and one.desks.notice == "none"
+        ),
+    ),
     "resends": Habit("when messages are sent again", ("never", "same-day", "next-day")),
 }
 

@@ -12,7 +12,7 @@ from random import Random
 from typing import NamedTuple
 
 from day_checker import Trade
-from day_desks import DAYS, DayDesk, References
+from day_desks import DAYS, DayDesk, References, spoil
 from day_habits import AFFIRMING, DayHabits
 from day_orders import SETTLES_AFTER, Fill, Order, add_up
 from desk_conversation import list_turns
@@ -167,9 +167,33 @@ class DayStory:
             trade.is_sound = False
             trade.void_earlier_versions()  # the broker's report is ahead of its booking, on the same link
             yield from self._restate(booking, trade.versions[0])
+        elif self.habits["mishap"] != "none" and len(trade.versions) == 1 and booking.number % 2 == 0:
+            yield from self._book_with_mishap(booking)
         elif trade.versions[-1]:
             self.log.append(f"-- {trade.name} is booked")
             yield from self._restate(booking, trade.versions[-1])
+
+    def _book_with_mishap(self, booking: Booking) -> Steps:
+        """Book a wrong commission, which the manager at once tries to change. It sends that again later."""
+        trade, number, mishap = booking.trade, booking.number, self.habits["mishap"]
+        # A setr.029 repeats no terms, so nothing could be read of a mistyped one.
+        mishap = "overtakes" if self.habits.desks.allocation == "setr" else mishap
+        booking.booked, trade.is_booked, trade.is_sound = (old := trade.versions[0]), True, False
+        booked, confirmed = [*self.manager.restate(number, old)], [*self.broker.restate(number, old)]
+        booking.rate += 2
+        self._add_version(booking, f"gets another commission ({mishap})")
+        change, *rest = self.manager.restate(number, new := trade.versions[-1])
+        spoiled = change if mishap == "overtakes" else spoil(change, mishap, booked[0].label.split()[0])
+        for message in (spoiled, *booked) if mishap == "overtakes" else (*booked, spoiled):
+            yield from self._send(booking, message, is_resent=message is not spoiled)
+        trade.tell()
+        yield None
+        yield from self._take_turn(booking, confirmed, is_change=False)
+        yield None
+        booking.booked = new
+        yield from self._take_turn(
+            booking, (change, *rest, *self.broker.restate(number, new)), is_change=True
+        )
 
     def _change(self, booking: Booking, event: str) -> Steps:
         if (block := booking.trade.versions[-1]) is None:
@@ -253,13 +277,19 @@ class DayStory:
         )
 
     def _send(
-        self, booking: Booking, message: Outgoing | None, *, is_sent: bool = True, tells: bool = False
+        self,
+        booking: Booking,
+        message: Outgoing | None,
+        *,
+        is_sent: bool = True,
+        tells: bool = False,
+        is_resent: bool = True,
     ) -> Steps:
         if message is not None and is_sent:
             if tells:
                 booking.trade.tell()
             sent = Sent(message._replace(raw=restamp_fix(message.raw, self._read_clock())), booking.trade)
-            self._sent.append((self._names.today, sent))
+            self._sent += [(self._names.today, sent)] * is_resent
             yield sent
 
     def _read_clock(self) -> str:

@@ -137,15 +137,11 @@ class FixSettings(FormatSettings):
 
     @override
     def read_sending(self, message: NativeMessage) -> SendingDetails:
-        """Read TransactTime (60), PossDupFlag (43), PossResend (97) and OrigSendingTime (122)."""
-        fields = message.fields
-        time, first_sent = _read_digits(fields.get("60")), _read_digits(fields.get("122"))
-        is_resent = fields.get("97") == "Y"
+        """Read TransactTime (60), PossDupFlag (43) and PossResend (97)."""
         return SendingDetails(
             fields=dict.fromkeys((*self.transport_fields, *_ROUTING, "60")),
-            time=time,
-            is_marked=is_resent or fields.get("43") == "Y",
-            has_first_time=not is_resent and "" < time <= first_sent,
+            time=_read_digits(message.fields.get("60")),
+            is_marked="Y" in (message.fields.get("97"), message.fields.get("43")),
         )
 
     @override

@@ -78,6 +78,7 @@ class EntryKind(IntEnum):
     CAPABILITIES = 21
     SALT = 22
     ANSWER_PACK = 23
+    DOUBT = 24
 
 
 @dataclass(frozen=True, slots=True)
@@ -431,6 +432,7 @@ _DECODERS: Mapping[int, Callable[[object], Entry]] = {
     EntryKind.CAPABILITIES: _capabilities_entry,
     EntryKind.SALT: _salt_entry,
     EntryKind.ANSWER_PACK: _sealed_entry,
+    EntryKind.DOUBT: _sealed_entry,
 }
 
 

@@ -309,7 +309,8 @@ SETTINGS: Final = {
     "guests changed": Setting("consortium.network_state.guests"),
     "fund grant/": Setting("pipeline.funds.shared_lists"),
     "funds shared/": Setting("pipeline.funds.shared_lists"),
-    "delayed correction/": Setting("pipeline.history.delayed_corrections", destroyed=_SEPARATELY),
+    "delayed correction/": Setting("pipeline.trade_notes.earlier_holds", destroyed=_SEPARATELY),
+    "doubt/": Setting("pipeline.trade_notes.doubt_records", destroyed=_SEPARATELY),
     # Settlement.
     "due/": Setting("core.store.due_marks"),
     "held/": Setting("pipeline.settlement.holds"),

@@ -101,7 +101,7 @@ def list_record_senders(connection: sqlite3.Connection, entry_kind: int) -> set[
 def find_record_spans(connection: sqlite3.Connection) -> dict[str, tuple[int, int]]:
     """Return each sender's first and last row among its records, trade notes and user actions."""
     query = """SELECT sender, MIN(id), MAX(id) FROM outbox
-        WHERE kind IN ('record', 'word', 'deed') GROUP BY sender"""
+        WHERE kind IN ('record', 'word', 'deed', 'doubt') GROUP BY sender"""
     return {sender: (first, last) for sender, first, last in fetch_all(connection, query)}
 
 

@@ -253,6 +253,12 @@ def read_receipt(connection: sqlite3.Connection, raw: int) -> Any:
     return fetch_all(connection, declare(query, "raw", arrival=1), raw)[0]
 
 
+def read_origin(connection: sqlite3.Connection, raw: int) -> str:
+    """Return the name under which an arrival's link has stored it."""
+    [(origin,)] = fetch_all(connection, declare("SELECT origin FROM raw WHERE id = ?", "raw", arrival=1), raw)
+    return str(origin)
+
+
 def read_sender(connection: sqlite3.Connection, raw: int) -> tuple[str, int]:
     """Return an arrival's client and time."""
     query = "SELECT client, received FROM raw WHERE id = ?"

@@ -265,7 +265,7 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
     """
     _undo_uncopied(connection, institution)
     query = """DELETE FROM outbox WHERE sender = ?
-        AND kind IN ('submission', 'custodian', 'word', 'deed', 'record')"""
+        AND kind IN ('submission', 'custodian', 'word', 'deed', 'doubt', 'record')"""
     connection.execute(query, (institution,))
     for statement in (
         "DELETE FROM part WHERE {}",

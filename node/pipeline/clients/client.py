@@ -53,7 +53,7 @@ from node.consortium.network_state.guests import GuestDirectory
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
-from node.pipeline.clients.fingerprints import CONTENT, STAMP, ResponseStamp, fingerprint
+from node.pipeline.clients.fingerprints import CHANGED_AT, CONTENT, STAMP, ResponseStamp, fingerprint
 from node.pipeline.clients.header_bics import check_bics
 from node.pipeline.clients.settings_files import find_fallback_folder
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
@@ -351,6 +351,12 @@ class Client:
                 texts |= {f"{get_first(part.fields, own)}/{at}": echoed[at] for at in news}
         if len(parts) == 1 and name in self._without_reference:
             texts |= {STAMP: ResponseStamp.read(self.format, head).format()}
+        if (
+            mapping.party_of
+            and head.fields.get(mapping.party_of)
+            and (time := self.format.read_sending(head).time)
+        ):
+            texts |= {CHANGED_AT: time}
         return {**texts, "@message": head.message, CONTENT: fingerprint(self.format, parts)}
 
     @cached_property

@@ -18,7 +18,7 @@ from canonical.answer_text import problem_text
 from canonical.identifiers import Party
 from canonical.journal.stances import CHANGES, Stance
 from canonical.message import Kind, Role
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 from canonical.result import Source
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
@@ -28,6 +28,8 @@ from node.pipeline.terms.code_lookup import try_validate
 
 NO_REFERENCE = "UNKNOWN"
 STATED_DEAL = "@deal"  # echo key of a rejected message: a StatedDeal as JSON
+UNAPPLIED = Problem(field="message", rule=Rule.STRUCTURE, text="the message is not applied")
+"""The stand-in for the problem of a message that waits, is set aside, or is rejected by a link's engine."""
 _ORDERS_MAX = 5
 
 

@@ -35,13 +35,16 @@ def fingerprint(settings: FormatSettings, parts: Iterable[NativeMessage]) -> str
     return " ".join(hashlib.sha256(_LINE.sub("", text).encode()).hexdigest()[:16] for text in texts)
 
 
+CHANGED_AT: Final = "@changed_at"
+"""The echo key of the sender's time in a message that cites one of its own."""
+
+
 class ResponseStamp(NamedTuple):
     """Identifies a response without a reference. content: a digest. The rest: see `SendingDetails`."""
 
     content: str
     time: str
     is_marked: bool
-    has_first_time: bool
 
     @classmethod
     def read(cls, settings: FormatSettings, message: NativeMessage) -> "ResponseStamp":
@@ -49,17 +52,17 @@ class ResponseStamp(NamedTuple):
         sending = settings.read_sending(message := _get_as_sent(message))
         text = _LINE.sub("", json.dumps(_without(message.fields, sending.fields), sort_keys=True))
         content = hashlib.sha256(text.encode()).hexdigest()[:CONTENT_CHARACTERS]
-        return cls(content, sending.time, sending.is_marked, sending.has_first_time)
+        return cls(content, sending.time, sending.is_marked)
 
     @classmethod
     def parse(cls, text: str) -> "ResponseStamp":
         """Read what `format` has written."""
         content, time, flags = text.split(" ")
-        return cls(content, time, "M" in flags, "F" in flags)
+        return cls(content, time, "M" in flags)
 
     def format(self) -> str:
         """Write the stamp for the echo."""
-        return f"{self.content} {self.time} {'M' * self.is_marked}{'F' * self.has_first_time}"
+        return f"{self.content} {self.time} {'M' * self.is_marked}"
 
 
 def digest_item(file: str, number: int) -> str:

@@ -33,7 +33,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.history.trade_outline import TradeOutline, echo_outlines
 from node.pipeline.tables.answered_file import FileAnswers, add_answers, split_answers
-from node.pipeline.tables.changed_trades import echo_changes, echo_unread_cancellations, echo_versions
+from node.pipeline.tables.changed_trades import echo_changes, echo_versions
 from node.pipeline.tables.column_guess import EARLIER
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.findings import Finding
@@ -124,7 +124,7 @@ class TableClient(Client):
         if not file.drafts:
             if file.problems or not file.skipped:
                 problems = file.problems or [build_finding_problem(Finding("no_table"))]
-                return cls._reject(problems, changes=echo_unread_cancellations(file))
+                return cls._reject_drafts(problems, file, file.read_partly())
             return (receipt,)
         left_out = [receipt] if file.skipped else []
         titles = repr(
@@ -149,15 +149,18 @@ class TableClient(Client):
             problems = list(dict.fromkeys(problem for one in trades for problem in one.result.problems))
             if len(trades) > 1 or any(file.may_change(one.draft) for one in trades):
                 problems[PROBLEMS_PER_MESSAGE_MAX - 1 :] = [build_finding_problem(Finding("file_rejected"))]
-            drafts = [part for one in trades for part in one.parts]
-            return cls._reject(
-                problems,
-                outline_drafts(file, drafts),
-                echo_changes(file, drafts) | echo_versions(file, drafts),
-            )
+            return cls._reject_drafts(problems, file, [part for one in trades for part in one.parts])
         lines = {one.draft.line for one in stopped}
         going = [replace(one, is_beside_stopped=bool(lines)) for one in trades if one.draft.line not in lines]
         return (*_order_changes_first(file, going, digest), *_reject_rows(file, stopped), *left_out)
+
+    @classmethod
+    def _reject_drafts(
+        cls, problems: Sequence[Problem], file: LinkFile, drafts: Sequence[Draft]
+    ) -> tuple[NativeMessage]:
+        return cls._reject(
+            problems, outline_drafts(file, drafts), echo_changes(file, drafts) | echo_versions(file, drafts)
+        )
 
     @staticmethod
     def _reject(

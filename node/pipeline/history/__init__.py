@@ -6,7 +6,6 @@ A message and its state:
     received_messages,      recognise a resend by its fingerprint, also after its day was destroyed
     destroyed_messages
     waiting_messages        messages that wait for an unknown code
-    delayed_corrections     corrections that an unknown code has delayed, until they are decided
     trade_outline           the readable values of a message, by which its trade is recognised
     same_trade              whether a later message states the trade of a rejected or waiting one
     pending_submissions     submissions that wait in the outbox, by reference or link

@@ -8,6 +8,7 @@ import json
 import re
 import sqlite3
 from collections.abc import Iterable, Iterator
+from datetime import date
 from decimal import Decimal
 from typing import Final
 
@@ -110,6 +111,11 @@ def name_block(kind: LinkKind, name: str, counterparty: str) -> str:
     return f"{name}\n{counterparty}\n{kind}"
 
 
+def name_trading_day(counterparty: str, isin: str | None, day: date) -> str:
+    """Return the key of the statements about a security on a trade date."""
+    return f"{isin}\n{counterparty}\n{day}"
+
+
 def iter_pending_submissions(connection: sqlite3.Connection, sender: str) -> Iterator[tuple[Message, ...]]:
     """Yield the messages of each of an institution's submissions that wait for the ledger."""
     rows = outbox_table.list_submissions(connection, sender)
@@ -182,6 +188,8 @@ def _names_in(submission: Submission) -> set[str]:
         for own in filter(None, (message.reference, *(fund.reference for fund in list_fund_lines(message)))):
             names.update((name_holder(own), name_fund(own, other)))
         names.update(name_block(link.kind, link.value, other) for link in message.links)
+        if (terms := getattr(message, "terms", None)) is not None:
+            names.add(name_trading_day(other, terms.instrument.isin, terms.trade_date))
         is_unnamed = UNNUMBERED.fullmatch(message.reference) or is_generated(message.reference)
         if is_unnamed and isinstance(message, AllocationInstruction | ExecutionNotice):
             names.add(_build_price_key(message.terms.instrument.isin, message.block.price.value))

@@ -86,6 +86,10 @@ class TradeOutline:
         """ISIN, counterparty, side and trade date."""
         return self.isin, self.counterparty, self.side, str(self.trade_date or "")
 
+    def without_fund_figures(self) -> "TradeOutline":
+        """Return the outline with only the codes of its funds."""
+        return replace(self, funds=tuple(OutlinedFund(one.code) for one in self.funds))
+
     def split(self) -> list["TradeOutline"]:
         """Return an outline for each fund."""
         return [

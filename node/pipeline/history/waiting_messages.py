@@ -21,6 +21,8 @@ _WAITED = (
     "waited/"  # a setting that outlasts the wait, by firm, turn and source; the value is the code's kind
 )
 
+_RESPONSES = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.AFFIRMATION, Kind.CHANGE_RESPONSE)
+
 
 class UnknownCode(BaseModel, frozen=True):
     """A code that reference data lacks. investor: the LEI of a fund's asset manager.
@@ -67,6 +69,11 @@ class MessageOutline(BaseModel, frozen=True):
         return self.kinds == (Kind.CANCELLATION,)
 
     @property
+    def is_response(self) -> bool:
+        """Whether the message only answers another."""
+        return all(one in _RESPONSES for one in self.kinds)
+
+    @property
     def party_code(self) -> str:
         """The stated counterparty's LEI, or else its BIC or local code."""
         party = self.party
@@ -81,7 +88,7 @@ class MessageOutline(BaseModel, frozen=True):
 class CorrectedTrade(BaseModel, frozen=True):
     """The trade that a message corrects or cancels. role: its sender's.
 
-    references: that of the original, then those of the sender's other messages in the trade.
+    references: first that of the original.
     """
 
     broker: str

@@ -28,8 +28,7 @@ Deciding and storing:
     single_funds                      parts that replace or add one fund
     stored_sources                    gives a table's trades the sources under which the store knows them
     keyed_changes, stopped_rows       apply rows that have keys, or say which of them are stopped
-    doubts                            rejects a message that may mean several trades, and holds them
-    objections                        publishes that a rejected message says no to an earlier one
+    doubts                            holds whatever a message that is not applied may mean
     steps                             rewrites that interpret a message in the light of earlier ones
 
 Messages that have stopped:
@@ -45,6 +44,8 @@ Which firm is a shared custodian's message for?
     link keeps the rest.
 Which of a firm's messages does a reference mean, if it has used it on several days?
     `register`. No later stage asks again.
+What does a message hold that is rejected, waits, is early or is set aside?
+    `doubts`. The journal (canonical.journal) then decides when each hold ends.
 Whose work comes next?
     `turns` chooses the arrivals and node.pipeline.publishing.block_shares the outbox's rows, by the estimates
     in node.pipeline.publishing.workload.

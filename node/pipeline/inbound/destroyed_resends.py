@@ -9,6 +9,7 @@ firm destroys Monday. On Tuesday its FIX engine replays A1, or somebody drops Mo
 """
 
 import sqlite3
+from datetime import date
 from typing import Final
 
 from adapters.messages import CodedText
@@ -25,12 +26,20 @@ _REFERENCE_CHARACTERS_MAX: Final = 100
 
 
 def is_verdict_destroyed(
-    connection: sqlite3.Connection, state: NetworkState, client: Client, raw: int, sent: MessageIdentity
+    connection: sqlite3.Connection,
+    state: NetworkState,
+    client: Client,
+    raw: int,
+    sent: MessageIdentity,
+    day: date | None,
 ) -> bool:
-    """Return whether a message of arrival `raw`, of which the node has no record, came on a destroyed day."""
+    """Return whether a message of arrival `raw`, of which the node has no record, came on a destroyed day.
+
+    day: its trade date. A trade of a destroyed day may have been instructed, and nothing could show that.
+    """
     if not (days := state.shredded.get(state.now.sponsors.get(sent.sender, sent.sender))):
         return False
-    if was_destroyed(connection, sent.sender, sent.reference, sent.content):
+    if day in days or was_destroyed(connection, sent.sender, sent.reference, sent.content):
         return True
     link = client.settings.link
     if not link.has_session_store:

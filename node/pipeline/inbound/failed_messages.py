@@ -1,8 +1,9 @@
 """Set aside client messages that hit an internal error, and reprocess them, or rejected ones, later."""
 
 import sqlite3
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from adapters.format import NativeMessage
@@ -11,6 +12,8 @@ from adapters.mapping.multipart import own_reference
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import raw_table
+from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.part_table import drop_arrival
 from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import (
     WorkItem,
@@ -19,6 +22,8 @@ from node.core.store.set_aside import (
     list_queued,
     mark_queued,
     remove,
+    savepoint,
+    set_aside,
     store_queued,
 )
 from node.pipeline.clients.client import Client
@@ -127,6 +132,37 @@ def build_unparsed_failure(client: Client, source: str, error: Exception) -> Fai
     )
 
 
+@contextmanager
+def isolate_items(
+    connection: sqlite3.Connection,
+    client: Client,
+    raw: StoredArrival,
+    items: Mapping[int, Item | UnchangedSubmission | FailedMessage],
+    answer: Callable[[int, FailedMessage], object],
+) -> Iterator[None]:
+    """Roll the block back if it raises, and answer these items of an arrival, by their numbers, as failed."""
+    try:
+        with savepoint(connection):
+            yield
+    except Exception as error:  # noqa: BLE001 - they are set aside with an alarm
+        raise_if_fatal(error)
+        if not items:
+            subject = f"acknowledging raw:{raw.id} of client {raw.client}"
+            raise_error_alarm(connection, subject, "Its trade is processed without this receipt", error)
+        drop_arrival(connection, raw.id, items)
+        for number, item in items.items():
+            answer(number, build_failure(client, item, item.source, error))
+
+
+def set_message_aside(
+    connection: sqlite3.Connection, client: Client, raw: int, failed: FailedMessage
+) -> DirectReply:
+    """Set a message aside, and return its rejection. That has its own id, as the retry may end in another."""
+    set_aside(connection, build_retry_item(client, raw, failed), failed.error)
+    answer = failed.reply.answer.model_copy(update={"id": f"{failed.source[:32]}-error-refused"})
+    return replace(failed.reply, answer=answer)
+
+
 def build_retry_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
     """Build the work item for retrying a failed message of the raw message `raw`."""
     return WorkItem(
@@ -152,12 +188,29 @@ def queue_retry(connection: sqlite3.Connection, item: WorkItem) -> None:
 def queue_rereading(connection: sqlite3.Connection, one: RejectedSource) -> None:
     """Have one rejected message read again, and no other of its arrival."""
     if not is_processed(connection, one.source, one.client):
-        subject = f"reading a rejected message in raw:{one.raw} of client {one.client} again"
-        item = WorkItem(
-            WorkKind.MESSAGE, f"{one.raw}/{one.source}", subject, client=one.client, source=one.source
-        )
-        raw_table.read_again(connection, one.raw)
-        store_queued(connection, item)
+        _queue_reading(connection, one)
+
+
+def queue_early(connection: sqlite3.Connection, one: RejectedSource) -> bool:
+    """Have an early message read again, even if the matching has rejected it; return whether it can be."""
+    if raw_table.read_column(connection, one.raw, "digest") == raw_table.NOTHING:
+        return False
+    # A long arrival that is still being read would not come to it again.
+    if raw_table.read_column(connection, one.raw, "state") == "stored" and one.raw not in list_retried(
+        connection
+    ):
+        return False
+    _queue_reading(connection, one)
+    return True
+
+
+def _queue_reading(connection: sqlite3.Connection, one: RejectedSource) -> None:
+    subject = f"reading a rejected message in raw:{one.raw} of client {one.client} again"
+    item = WorkItem(
+        WorkKind.MESSAGE, f"{one.raw}/{one.source}", subject, client=one.client, source=one.source
+    )
+    raw_table.read_again(connection, one.raw)
+    store_queued(connection, item)
 
 
 def find_first_receipts(
@@ -174,6 +227,11 @@ def find_first_receipts(
         if first is not None or one.id in again or one.id <= last_kept:
             found[one.id] = raw_table.read_sender(connection, first or one.id)[1]
     return found
+
+
+def list_retried(connection: sqlite3.Connection) -> set[int]:
+    """List the arrivals with a message that is to be read again."""
+    return {_arrival_of(item) for item in list_queued(connection)}
 
 
 def take_retries(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str] | None]:

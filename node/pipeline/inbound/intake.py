@@ -49,7 +49,6 @@ from node.pipeline.inbound.failed_messages import (
 from node.pipeline.inbound.item_records import record_item
 from node.pipeline.inbound.large_files import LargeFileLoader
 from node.pipeline.inbound.long_arrivals import SliceCursor, find_successors, is_slow_to_parse
-from node.pipeline.inbound.objections import ObjectionPublisher
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor
@@ -174,7 +173,8 @@ class MessageIntake:
             ):
                 if isinstance(item, ParsedSubmission | DirectReply):
                     record_item(connection, kept, item, MessageState.ANSWERED, get_reference(item))
-                ObjectionPublisher(connection, self._parser(), self._clients[client]).take_engine_reject(item)
+                with self._processor.open_batch():
+                    self._processor.doubts.open(connection, self._clients[client]).take_unread(item, number)
 
         await self._store.write(job)
         self._changed.set()
@@ -224,7 +224,10 @@ class MessageIntake:
                 connection, client, f"unread:{origin}", now, digest, raw, state="answered"
             )
             if number is not None:
-                self._processor.process_item(connection, StoredArrival(number, client, digest, raw), 0, item)
+                with self._processor.open_batch():
+                    self._processor.process_item(
+                        connection, StoredArrival(number, client, digest, raw), 0, item
+                    )
 
         await self._store.write(job)
         self._changed.set()

@@ -37,7 +37,7 @@ from node.pipeline.tables.block_rows import (
     split_block,
 )
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import CITING_ROW, KEYED_ROWS, KeyedRow, KeyedRows
+from node.pipeline.tables.keyed_rows import CITING_ROW, KEYED_ROWS, STATED_KEYS, KeyedRow, KeyedRows
 from node.pipeline.tables.link_file import build_finding_problem
 from node.pipeline.tables.outdated_versions import is_outdated_row
 from node.pipeline.tables.row_history import RowHistory
@@ -359,6 +359,8 @@ class _KeyedChanges:
             short_changes=self._identity.short_changes,
             row_keys=() if block or self._identity.is_numbered else tuple(one.key for one in rows),
         ).model_dump_json(exclude_defaults=True)
+        if block and any(one.key not in self._rows for one in rows):
+            echo[STATED_KEYS] = "\n".join(self._rows)
         built = replace(self._ready, echo=echo).saying(replace(self._ready.submission, messages=messages))
         if built.check_size():
             raise BlockError("block_too_large")
@@ -380,6 +382,14 @@ class _KeyedChanges:
         changed = {key for key, one in self._histories.items() if one.applied}
         rejected = (row for rows in (self._rejected if changed else ()) for row in rows)
         rows = [one for one in rejected if one.key in changed and one.mark is not Mark.CANCEL]
+        # A correction may have overtaken its row's booking, and is then read again.
+        rows = [
+            one
+            for one in rows
+            if one.mark is not Mark.AMEND
+            or self._histories[one.key].sent
+            or one.key in self._rejected_bookings
+        ]
         rows += (
             one
             for one in self._group.rows

@@ -7,7 +7,7 @@ from adapters.mapping.mapping import MappingResult
 from adapters.mapping.multipart import attribute_to_part
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
-from canonical.message import Role
+from canonical.message import Kind, Role
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import (
@@ -86,5 +86,7 @@ def reject_unknown_reference(client: Client, item: UnresolvedMessage) -> DirectR
     problem = build_reference_problem(client.mapping(item.name), item.decoded)
     own = client.read(item.name, (item.decoded,), client.given(None, item.source))
     reference = problem.value if own.reference in ("", item.source) else own.reference
-    mapped = MappingResult((), (problem,), reference, None, own.kinds)
+    # A cancellation may have overtaken its target, so its doubt needs the reference that it cites.
+    cited = {"cancels": problem.value} if own.kinds == (Kind.CANCELLATION,) and problem.value else {}
+    mapped = MappingResult((), (problem,), reference, None, own.kinds, cited)
     return reject_part(client, item, mapped, (problem,))

@@ -2,7 +2,7 @@
 
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, nullcontext
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 
@@ -10,10 +10,10 @@ from adapters.clock import epoch_microseconds
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.core.store import raw_table
-from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
-from node.core.store.part_table import drop_arrival, find_held
+from node.core.store.internal_errors import raise_error_alarm
+from node.core.store.part_table import find_held
 from node.core.store.raw_table import StoredArrival
-from node.core.store.set_aside import savepoint, set_aside
+from node.core.store.set_aside import savepoint
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import (
@@ -40,15 +40,16 @@ from node.pipeline.history.own_references import echo_own_references
 from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.arrival_progress import save_state, select_unprocessed
 from node.pipeline.inbound.corrected_trades import CorrectedTrades
-from node.pipeline.inbound.doubts import reject_doubt
+from node.pipeline.inbound.doubts.keeper import DoubtDesk
+from node.pipeline.inbound.doubts.rejections import reject_doubt
 from node.pipeline.inbound.failed_messages import (
     NO_ROOM,
     SUPERSEDED,
     FailedMessage,
-    build_failure,
-    build_retry_item,
     find_first_receipts,
     is_superseded,
+    isolate_items,
+    set_message_aside,
     take_retries,
 )
 from node.pipeline.inbound.fast_path import UnchangedSubmission
@@ -56,7 +57,6 @@ from node.pipeline.inbound.item_records import record_item, record_reply, record
 from node.pipeline.inbound.keyed_changes import apply_keyed_rows, resolve_citation
 from node.pipeline.inbound.long_arrivals import SliceCursor
 from node.pipeline.inbound.multipart import ANSWERED, HELD
-from node.pipeline.inbound.objections import ObjectionPublisher
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart, PartOutcome
 from node.pipeline.inbound.part_replies import reject_unknown_reference
@@ -111,14 +111,22 @@ class MessageProcessor:
         self._own = own
         self._gathering = PartAssembler(parser, self._record_part)
         self.register = ReferenceRegister(parser, self._gathering)
-        self._resends = ResendDetector(parser, self._gathering)
-        self.gate = WaitingGate(parser, clients, deliveries, self._gathering)
+        self.doubts = DoubtDesk(parser)
+        self._resends = ResendDetector(parser, self._gathering, self.doubts)
+        self.gate = WaitingGate(parser, clients, deliveries, self._gathering, self.doubts)
         self._corrected = CorrectedTrades()
         self._statements = StatementProcessor(parser, deliveries)
         self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
         self._known: dict[int, set[str]] = {}  # of the batch: see find_processed_sources
         self._delayed: dict[int, int] = {}  # of the batch: see find_first_receipts
         self._resumed = set[int]()  # the arrivals of the last batch of waiting messages
+
+    @contextmanager
+    def open_batch(self) -> Iterator[None]:
+        """Keep the caches for the messages of one transaction."""
+        with closing(self._gathering), closing(self._corrected), closing(self.register), closing(self.doubts):
+            yield
+            self.doubts.end_batch()
 
     def process_batch(
         self,
@@ -128,7 +136,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
-        with closing(self._gathering), closing(self._corrected), closing(self.register):
+        with self.open_batch():
             read = [(raw, keep_stored_sources(connection, raw, items)) for raw, items in read]
             ids = [raw.id for raw, _ in read]
             self._known = find_processed_sources(connection, ids)
@@ -166,7 +174,7 @@ class MessageProcessor:
     ) -> None:
         """Store the next messages of a long arrival, which stays unread until its last one."""
         [(raw, _)], new = read, list[tuple[int, ReadItem]]()
-        with closing(self._gathering), closing(self._corrected), closing(self.register):
+        with self.open_batch():
             self._known, self._retried = cursor.known, {}
             self._delayed = find_first_receipts(connection, [raw], ())
             self._statements.begin_batch()
@@ -198,6 +206,7 @@ class MessageProcessor:
                 return self._keep_taken(connection, raw, outcomes)
             if raw.id not in self._known and is_verdict_lost(connection, client.settings.link, raw):
                 hold_for_operator(connection, client, raw, item.source)
+                self.doubts.open(connection, client).take_unread(item, None)
                 return ANSWERED
         if named.rejection is not None:
             return self.process_item(connection, raw, number, named.rejection)
@@ -222,7 +231,7 @@ class MessageProcessor:
         isolate: bool = False,
     ) -> None:
         """Process those waiting messages of some arrivals that can go on now, or are overdue."""
-        with closing(self._gathering), closing(self._corrected), closing(self.register):
+        with self.open_batch():
             self._known, self._retried = {}, {}
             self._resumed = {raw.id for raw, _ in read}
             self._delayed = find_first_receipts(connection, (raw for raw, _ in read), self._resumed)
@@ -269,7 +278,7 @@ class MessageProcessor:
     def process_overdue_parts(self, connection: sqlite3.Connection, ahead: float = 0) -> bool:
         """Assemble or send reminders for parts overdue in `ahead` seconds; return whether any were."""
         found, now = False, epoch_microseconds() + round(ahead * 1_000_000)
-        with closing(self._gathering), closing(self._corrected), closing(self.register):
+        with self.open_batch():
             for client, outcomes in self._gathering.process_overdue(
                 connection, self._clients, now, self._resends.repeat_held
             ):
@@ -306,23 +315,11 @@ class MessageProcessor:
             if arrived and (outcomes := list(step(connection, self._clients[raw.client], arrived))):
                 self._keep_taken(connection, raw, outcomes)
 
-    @contextmanager
     def _isolated(
         self, connection: sqlite3.Connection, raw: StoredArrival, items: Mapping[int, ReadItem]
-    ) -> Iterator[None]:
-        """Roll the block back if it raises, and set aside these items of an arrival, by their numbers."""
-        try:
-            with savepoint(connection):
-                yield
-        except Exception as error:  # noqa: BLE001 - they are set aside with an alarm
-            raise_if_fatal(error)
-            if not items:
-                subject = f"acknowledging raw:{raw.id} of client {raw.client}"
-                raise_error_alarm(connection, subject, "Its trade is processed without this receipt", error)
-            drop_arrival(connection, raw.id, items)
-            for number, item in items.items():
-                failed = build_failure(self._clients[raw.client], item, item.source, error)
-                self.process_item(connection, raw, number, failed)
+    ) -> AbstractContextManager[None]:
+        answer = partial(self.process_item, connection, raw)
+        return isolate_items(connection, self._clients[raw.client], raw, items, answer)
 
     def process_item(  # noqa: C901, PLR0912 - one case for each kind of item
         self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
@@ -331,10 +328,8 @@ class MessageProcessor:
         client = self._clients[raw.client]
         match item:
             case FailedMessage():
-                set_aside(connection, build_retry_item(client, raw.id, item), item.error)
-                # Its own id: the retry may end in another rejection.
-                answer = item.reply.answer.model_copy(update={"id": f"{item.source[:32]}-error-refused"})
-                return self.process_item(connection, raw, number, replace(item.reply, answer=answer))
+                reply = set_message_aside(connection, client, raw.id, item)
+                return self.process_item(connection, raw, number, reply)
             case UnchangedSubmission() if (
                 raw.id in self._delayed
                 or not self._accepts()
@@ -354,21 +349,23 @@ class MessageProcessor:
             case DirectReply():
                 item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
                 outlined = with_outlines(self._parser().directory, client, item)
-                outlined = ExecutionIntake(connection, self._parser(), client).take_reply(raw, outlined)
+                outlined = self._open_executions(connection, raw).take_reply(raw, outlined)
                 record_reply(connection, client, raw, outlined, self.gate)
                 # The same bytes sent again are another arrival, and are answered again.
                 answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
                 queue_reply(connection, self._deliveries, client, item.name, answer, item.echo)
-                ObjectionPublisher(connection, self._parser(), client).take_reply(outlined)
+                self.doubts.open(connection, client).take_reply(
+                    outlined, arrival=raw.id, repeated=self.register.get_repeated(item.source)
+                )
                 return "answered"
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)
             case ParsedNetworkReport() | ParsedClientReject():
                 record_report(connection, self._deliveries, client, raw, item)
             case NegativeStatus():
-                ObjectionPublisher(connection, self._parser(), client).take_status(item)
+                self.doubts.open(connection, client).take_status(item)
             case OpenOrder():
-                ExecutionIntake(connection, self._parser(), client).take_open_order(raw, item)
+                self._open_executions(connection, raw).take_open_order(raw, item)
             case ParsedCustodianResponse():
                 return self._take_response(connection, raw, number, item)
             case ParsedStatement() | ParsedStatementLine():
@@ -392,7 +389,9 @@ class MessageProcessor:
         self, connection: sqlite3.Connection, raw: StoredArrival, client: Client, ready: ParsedSubmission
     ) -> str:
         """Queue a submission in the outbox unless it is redundant; return the arrival's state."""
-        if is_superseded(connection, client, raw.id, ready.submission, self._retried.get(raw.id, ())):
+        retried = self._retried.get(raw.id, ())
+        is_early = retried and self.doubts.open(connection, client).take_retry(ready.source)
+        if not is_early and is_superseded(connection, client, raw.id, ready.submission, retried):
             reply = replace(reject_valid_message(client, ready, SUPERSEDED), objections=())
             return self.process_item(connection, raw, 0, reply)
         ready = retarget_assembled(connection, client, ready)
@@ -409,7 +408,7 @@ class MessageProcessor:
                 connection, client, ready, self._parser(), take_back, partial(has_ssis, connection), record
             )
         )
-        ExecutionIntake(connection, self._parser(), client).take_rewritten(raw, ready, meant)
+        self._open_executions(connection, raw).take_rewritten(raw, ready, meant)
         match meant:
             case Repeat() | LocalRecord():
                 return ANSWERED
@@ -451,22 +450,26 @@ class MessageProcessor:
         """Put a submission in the outbox, behind the note of its delay if it has one."""
         if (received := self._delayed.get(raw.id)) is not None:
             note_delay(connection, self._parser().directory.network, ready.submission, received)
-        queue_submission(connection, ready.plaintext, ready.submission.sender, *ready.parties)
+        with self.doubts.open(connection, self._clients[raw.client]).enclose(ready, raw.id, self.register):
+            queue_submission(connection, ready.plaintext, ready.submission.sender, *ready.parties)
         self._own.add(ready.plaintext, ready.submission, ready.digests)
         record_item(connection, raw, ready, MessageState.UNDER_WAY)
-        ExecutionIntake(connection, self._parser(), self._clients[raw.client]).take_queued(raw, ready)
+        self._open_executions(connection, raw).take_queued(raw, ready)
         return "ordered"
 
     def _queue_unchanged(
         self, connection: sqlite3.Connection, raw: StoredArrival, item: UnchangedSubmission
     ) -> str:
-        queue_submission(connection, item.plaintext, item.sender, *item.parties)
+        parsed = item.parse()
+        with self.doubts.open(connection, self._clients[raw.client]).enclose(parsed, raw.id, self.register):
+            queue_submission(connection, item.plaintext, item.sender, *item.parties)
         record_item(connection, raw, item, MessageState.UNDER_WAY)
         if item.sender == item.parties[0]:
-            ExecutionIntake(connection, self._parser(), self._clients[raw.client]).take_queued(
-                raw, item.parse()
-            )
+            self._open_executions(connection, raw).take_queued(raw, parsed)
         return "ordered"
+
+    def _open_executions(self, connection: sqlite3.Connection, raw: StoredArrival) -> ExecutionIntake:
+        return ExecutionIntake(connection, self._parser(), self._clients[raw.client])
 
     def _resolve(
         self,

@@ -9,6 +9,7 @@ sends the same allocation again. It is still one allocation.
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from datetime import date
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
@@ -47,6 +48,7 @@ from node.pipeline.history.versions import find_own_versions
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, has_waiting_part
 from node.pipeline.inbound.decisions import DECISIONS, Action, Intent
 from node.pipeline.inbound.destroyed_resends import hold_destroyed, is_verdict_destroyed
+from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import digest_parts, list_missing_parts
 from node.pipeline.inbound.part_assembly import PartAssembler
@@ -67,8 +69,9 @@ SentItem = TradeItem | UnchangedSubmission
 class ResendDetector:
     """Answers resent messages. parser: gives the current parser. Writer thread only."""
 
-    def __init__(self, parser: Callable[[], MessageParser], parts: PartAssembler) -> None:
+    def __init__(self, parser: Callable[[], MessageParser], parts: PartAssembler, doubts: DoubtDesk) -> None:
         self._parser = parser
+        self._doubts = doubts
         self._parts = parts
 
     def answer(
@@ -102,8 +105,11 @@ class ResendDetector:
             return [PartOutcome(raw, number, reply)]
         state, found = self._find_copy(connection, client, sent, item)
         network = self._parser().directory.state
-        if state is State.UNKNOWN and is_verdict_destroyed(connection, network, client, raw, sent):
+        if state is State.UNKNOWN and is_verdict_destroyed(
+            connection, network, client, raw, sent, self._read_day(client, item)
+        ):
             hold_destroyed(connection, client, raw, sent)
+            self._doubts.open(connection, client).take_unread(item, None)
             return []
         match DECISIONS[state][Intent.RESEND], item, found:
             case Action.WAIT, UnresolvedMessage() as part, _:
@@ -118,6 +124,19 @@ class ResendDetector:
             case Action.REPORT, _, SupersededMessage() as ended:
                 return [PartOutcome(raw, number, self._report_end(client, sent, item, ended))]
         return None
+
+    def _read_day(self, client: Client, item: SentItem) -> date | None:
+        """Return the trade date of a message that states a trade, if its firm has destroyed any day."""
+        if isinstance(item, DirectReply) or not self._parser().directory.state.shredded:
+            return None
+        if isinstance(item, UnresolvedMessage):
+            return (
+                self._parts.read_alone(client, item).mapped.trade_date
+                if client.is_part(item.name, item.decoded)
+                else None
+            )
+        first = (item.parse() if isinstance(item, UnchangedSubmission) else item).submission.messages[0]
+        return terms.trade_date if (terms := getattr(first, "terms", None)) else None
 
     def _find_copy(
         self, connection: sqlite3.Connection, client: Client, sent: MessageIdentity, item: SentItem

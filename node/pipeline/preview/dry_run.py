@@ -59,7 +59,12 @@ from node.pipeline.funds.table import StoredFundRows
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.drafts import list_drafts
 from node.pipeline.history.sides import list_pending_changes
-from node.pipeline.inbound.failed_messages import RejectedSource, queue_rereading, read_one_by_one
+from node.pipeline.inbound.failed_messages import (
+    RejectedSource,
+    list_retried,
+    queue_rereading,
+    read_one_by_one,
+)
 from node.pipeline.inbound.part_assembly import HEAD_SECONDS
 from node.pipeline.inbound.processor import MessageProcessor
 from node.pipeline.inbound.stored_sources import ReadItem
@@ -186,6 +191,7 @@ class DryRun:
     def receive(self, client: str, *contents: bytes) -> None:
         """Process files or messages that a client sends together."""
         arrivals, now = list[StoredArrival](), epoch_microseconds()
+        queued = list_retried(self.connection)
         for raw in contents:
             digest, origin = hashlib.sha256(raw).hexdigest(), f"dry run {next(self._positions)}"
             number = raw_table.insert(self.connection, client, origin, now, digest, raw, state="stored")
@@ -194,6 +200,7 @@ class DryRun:
         self._log.arrivals += (one.id for one in arrivals)
         self._intake.process_batch(self.connection, [(one, self._parse(one)) for one in arrivals])
         self._settle()
+        self._read_queued(list_retried(self.connection) - queued)  # they were early
 
     def assemble_parts(self) -> None:
         """Go on as if funds' messages had waited in vain for their block's, which is optional."""
@@ -204,7 +211,10 @@ class DryRun:
         """Process messages that were rejected before."""
         for one in rejected:
             queue_rereading(self.connection, one)
-        for raw in sorted({one.raw for one in rejected}):
+        self._read_queued({one.raw for one in rejected})
+
+    def _read_queued(self, arrivals: set[int]) -> None:
+        for raw in sorted(arrivals):
             batch = raw_table.load_batch(self.connection, [raw])
             self._intake.process_batch(self.connection, [(one, self._parse(one)) for one in batch])
             self._settle()

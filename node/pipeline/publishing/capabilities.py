@@ -29,7 +29,10 @@ class Capability(NamedTuple):
     protection: str
 
 
-CAPABILITIES: Final[tuple[Capability, ...]] = ()
+DOUBTS: Final = Capability(
+    "doubts", "a message that is not applied also holds what its firm sends through another provider"
+)
+CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS,)
 """The capabilities of this release. The next release deletes them, since all its members have them."""
 
 PREVIOUS_NAMES: Final = (

@@ -38,7 +38,7 @@ from node.pipeline.publishing.unconfirmed_blocks import detach_rows, list_block_
 ENTRIES_PER_BLOCK_MAX = 200
 KEPT_MAX: Final = 1_000  # cached own submissions; older ones are parsed like any other
 QUICK_ATTEMPTS, RETRY_SECONDS = 10, 5.0  # for a secret that is published but does not take effect
-_BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED}
+_BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "doubt": EntryKind.DOUBT}
 _OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
 _CHANGES_NOTHING = {
     bytes([kind])
@@ -357,7 +357,7 @@ def queue_submission(
 def queue_casework(
     connection: sqlite3.Connection, kind: str, content: bytes, sender: str, broker: str, investor: str
 ) -> None:
-    """Queue a trade note (kind "word") or a user action (kind "deed") of `sender` for the ledger.
+    """Queue a trade note (kind "word"), a user action ("deed") or a "doubt" of `sender` for the ledger.
 
     broker, investor: who can read it; both are the sender if only its own providers may.
     """

@@ -33,12 +33,12 @@ from node.pipeline.contracts.entry_judgements import EntryJudgement, encode_judg
 from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history import message_state
-from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
 from node.pipeline.publishing.standby_updates import rewind_released
 from node.pipeline.replica.destroyed_arrivals import purge_arrivals, read_cleaned_days
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.trade_notes.earlier_holds import delete_earlier_holds
 from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_notes
 
 log = structlog.get_logger(__name__)
@@ -115,7 +115,7 @@ class DayShredder:
             purge_arrivals(connection, self._network_state, lei, day)
         with without_recording(connection):  # a record of a deletion would name its reference
             _purge(connection, [one.key_id for one in gone])
-        review_corrections(connection, day)  # a standby does not review them otherwise
+        delete_earlier_holds(connection, day)
         recall_highest(connection)
         rewind_released(connection)
         remove_with_keys(connection, [one.key_id for one in gone])

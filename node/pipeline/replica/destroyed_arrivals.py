@@ -24,10 +24,10 @@ from node.core.store.store import read_setting, save_setting
 from node.pipeline.clients import rejection_log
 from node.pipeline.clients.action_origins import staff_name
 from node.pipeline.history import message_state, waiting_messages
-from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.history.destroyed_messages import remember_destroyed
 from node.pipeline.inbound.client_changes import list_client_names
 from node.pipeline.publishing.standby_updates import rewind_released
+from node.pipeline.trade_notes.doubt_records import delete_doubts
 
 UNANSWERED: Final = "undelivered/destroyed/"
 """The start of the key of an alarm about messages that were destroyed while they waited."""
@@ -59,7 +59,8 @@ def purge_arrivals(connection: sqlite3.Connection, state: NetworkState, lei: str
     rejection_log.delete_of_day(connection, clients, span)
     for table in ("day_raw", "gone_message"):
         connection.execute(f"DROP TABLE {table}")
-    review_corrections(connection, day)
+    for firm in set(owners.values()):
+        delete_doubts(connection, day, firm)
     recall_highest(connection)
     rewind_released(connection)
     return not raw_table.has_unread_in(connection, clients, span)

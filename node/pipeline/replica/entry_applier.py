@@ -86,7 +86,7 @@ from node.pipeline.trade_notes.recorder import CaseworkRecorder
 EVERYTHING = 2**63 - 1
 _RENEWAL_LAG_MAX = 30_000_000  # microseconds that ledger time may trail the renewal of a lease
 _ANSWERS = (EntryKind.CUSTODIAN, EntryKind.ANSWER_PACK)
-_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH, *_ANSWERS)
+_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DOUBT, EntryKind.DISPATCH, *_ANSWERS)
 
 log = structlog.get_logger(__name__)
 
@@ -424,6 +424,9 @@ class EntryApplier:
             self._handlers.own.removed_users.note_proposal(place.position)
             if action is not None and is_decision(action):
                 self._handlers.instructing.apply_decision(connection, action)
+            return
+        if entry.kind is EntryKind.DOUBT:
+            self._handlers.casework.store_doubt(connection, place.sp, place.position, entry)
             return
         if entry.kind is EntryKind.ANSWER_PACK:
             self._take_pack(connection, place, entry)

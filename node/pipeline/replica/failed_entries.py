@@ -25,6 +25,7 @@ _REPEATABLE = {EntryKind.ATTESTATION: "an attestation", EntryKind.STANDING: "a s
 _SELF_CONTAINED = {
     EntryKind.WORD: "a note",
     EntryKind.DEED: "a person's action",
+    EntryKind.DOUBT: "the record of a message that is not applied",
     EntryKind.CUSTODIAN: "a custodian's answer",
     EntryKind.ANSWER_PACK: "a pack of custodians' answers",
     EntryKind.DISPATCH: "the record of messages to custodians",

@@ -19,7 +19,6 @@ Checks that can hold an instruction:
     position_check, rebookings,           the position rule, and the instructions that a trade may rebook
     contested_trades
     advance_answers                       "is this a further trade?", as answered with the affirmation
-    correction_check                      a correction still waits for an unknown code
     guest_details                         the details differ from a guest's approved SSI
     profile_needs, closed_days            the depository needs a missing detail; the market is closed
     late_releases                         the firm may have instructed by hand

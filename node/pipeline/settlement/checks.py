@@ -23,7 +23,6 @@ from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.closed_days import check_closed_day
 from node.pipeline.settlement.conflicts import ConflictReader
-from node.pipeline.settlement.correction_check import check_corrections, list_correction_findings
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.guest_details import check_guest_details
 from node.pipeline.settlement.holds import InstructionHold
@@ -72,10 +71,7 @@ class InstructionChecks:
             *filter(None, [check_quarantine(connection, instruction, [one.name for one in custodians])]),
             *_check_approval(connection, result, fund, instruction),
             *check_closed_day(connection, self._network_state, result, instruction),
-            *(
-                check_corrections(connection, result)
-                or self.positions.check(connection, result, instruction, asks_always=asks_always)
-            ),
+            *self.positions.check(connection, result, instruction, asks_always=asks_always),
         )
         # Asked last, so that the instruction leaves on the answer, and nobody sends it by hand in between.
         return findings or tuple(self.late_releases.check(connection, result, instruction))
@@ -122,15 +118,12 @@ class BasisReader:
         self._answers = cache(partial(count_answers, connection))
         self._other = cache(partial(read_version, connection))
         self._deal = cache(partial(read_summary, connection))
-        self._corrections = cache(partial(list_correction_findings, connection))
 
     def read(self, trade: str, hold: InstructionHold) -> str:
         """Return a digest of those facts; empty if there are none."""
         facts = list[object]()
         for one in hold.findings:
             values = dict(one.values)
-            if "source" in values:
-                facts.append(one in self._corrections())
             if "deal" in values:
                 facts.append(self._deal(values["deal"]).position)
             if one.needs_clearance:

@@ -31,7 +31,6 @@ from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.core.store.store import read_setting
-from node.pipeline.history.delayed_corrections import review_corrections
 from node.pipeline.history.generations import salt_reference
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing import workload
@@ -77,6 +76,7 @@ from node.pipeline.settlement.ssi_changes import list_unsettled_trades, review_s
 from node.pipeline.settlement.ssi_disclosure import SsiDisclosure
 from node.pipeline.ssis.ssi import SsiUpdate
 from node.pipeline.trade_notes.clearance import Clearance, find_trade
+from node.pipeline.trade_notes.earlier_holds import convert_earlier_holds
 from node.pipeline.trade_notes.user_action import UserAction
 
 _DUE_LISTED_MAX = 500  # more than a portion, so that messages which fail or wait do not block the others
@@ -341,6 +341,8 @@ class SettlementInstructor:
         setup_objects = (self._deliveries.served, network_state.securities)
         is_changed = not self._retried_with or setup != self._retried_with[0]
         is_changed = is_changed or any(map(operator.is_not, setup_objects, self._retried_with[1:]))
+        if not self._retried_with:
+            convert_earlier_holds(connection, today)
         for lei in network_state.served_by(sp) if not self._retried_with else ():
             publish_recent_decisions(connection, lei, today)  # a former host may have failed before it could
         if is_changed:
@@ -360,7 +362,6 @@ class SettlementInstructor:
     def release_held(self, connection: sqlite3.Connection, *, is_changed: bool) -> None:
         """Check again the held messages whose basis has changed, or all if the set-up `is_changed`."""
         self._reset_facts()
-        review_corrections(connection)
         due = [one for one in self._awaiting_finality if outcome_table.is_final(connection, one.subject)]
         if is_changed:
             due += list_releases(connection)

@@ -27,7 +27,6 @@ from node.core.store.set_aside import savepoint
 from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.checks import InstructionChecks
-from node.pipeline.settlement.correction_check import check_corrections
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.final_results import last_final_result
@@ -110,7 +109,6 @@ class QueueReview:
             result is None
             or is_overdue(self._network_state.now, record, queued=0)
             or any(self._checks.conflicts.check(connection, result, record.instruction.role, ()))
-            or check_corrections(connection, result)
             or has_changing_neighbour(connection, record.instruction.reference)
         )
 

@@ -28,6 +28,7 @@ Questions:
 From rows to messages:
     selection, block_accounts          select the rows that are trades; recognise a block's own row
     rows, unread                       read the cells, and watch the text that is not read
+    document_time                      takes the time of a document for its rows' version
     bonds, conversions, order_formats  read a bond's terms, a second currency and order formats
     rates, rounding, charges           work out each fund's charges and net amount
     row_days                           tells the trades of several days apart that have one number

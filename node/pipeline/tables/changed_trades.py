@@ -6,13 +6,11 @@ from typing import Final, NamedTuple
 
 from pydantic import TypeAdapter
 
-from adapters.formats.delimited.hints import find_cancel_word
 from canonical.journal.stances import Stance, StanceKind
 from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER
-from node.pipeline.tables.contract import RowKey
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.link_file import MAY_REVERSE, LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID, PRICE, QUANTITY, REFERENCE
+from node.pipeline.tables.meanings import ALLOCATION_ID, PRICE, QUANTITY
 from node.pipeline.tables.row_versions import read_version
 from node.pipeline.tables.rows import NEW, Row
 from node.pipeline.tables.short_rows import is_zero
@@ -90,23 +88,6 @@ def _iter_versions(file: LinkFile, draft: Draft) -> Iterator[StatedVersion]:
 def echo_changes(file: LinkFile, drafts: Iterable[Draft]) -> dict[str, str]:
     """Return the echo of some rejected drafts' changes; empty if they are all new trades."""
     found = [one for draft in drafts for one in _iter_changes(file, draft) if one.reference]
-    return {CHANGED_TRADES: _STANCES.dump_json(found).decode()} if found else {}
-
-
-def echo_unread_cancellations(file: LinkFile) -> dict[str, str]:
-    """Return the echo of the cancellations in a file that is not read, as when it lacks a column."""
-    layout, found = file.layout, list[Stance]()
-    own = (
-        (ALLOCATION_ID, REFERENCE)
-        if layout.contract.key is RowKey.ALLOCATION_ID
-        else (REFERENCE, ALLOCATION_ID)
-    )
-    keys = [at for one in (EARLIER, *own) for at in layout.columns.get(one, ())]
-    # Without headings, the columns may have moved. A blotter changes no trade.
-    for row in layout.table.trade_rows if layout.table.header and not layout.contract.is_blotter else ():
-        if any(find_cancel_word(row.cells[at].text) for at in layout.columns.get(ACTION, ())):
-            names = [name for at in keys if (name := row.cells[at].text)]
-            found += (Stance(StanceKind.CANCELS, name) for name in names[:1])
     return {CHANGED_TRADES: _STANCES.dump_json(found).decode()} if found else {}
 
 

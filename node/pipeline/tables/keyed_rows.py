@@ -25,6 +25,8 @@ from node.pipeline.tables.verdicts import Mark
 
 KEYED_ROWS: Final = "@keyed/rows"
 """The echo key of KeyedRows."""
+STATED_KEYS: Final = "@keyed/stated"
+"""The echo key, in the correction of a block, of the keys that its file has stated, one on each line."""
 CITING_ROW: Final = "@keyed/citing"
 """The echo key of a single row as KeyedRows, for the case that it cites a row and not a block."""
 

@@ -44,7 +44,7 @@ from node.pipeline.tables.reader import TableTrades, read_trades
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sheets import SHEET_COLUMN, locate_line
 from node.pipeline.tables.standing_answers import OF_ONE_FILE, StandingAnswers, locate_column
-from node.pipeline.tables.unread import CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL
 from node.pipeline.terms.code_lookup import try_validate
 
 _NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, PRICE, ACCOUNT, QUANTITY)
@@ -89,6 +89,7 @@ MAY_REVERSE: Final = (
     "mentions",
     "column",
 )
+_LACKING: Final = ("heading_missing", "column_missing")
 _OPTIONS_SHOWN: Final = 8
 
 
@@ -120,6 +121,7 @@ class LinkFile:
         self.drafts, errors, self.skipped, self.identities = (
             TableTrades([], faults, (), {}) if faults or is_blotter else read_trades(self.layout, raw)
         )
+        self._raw, self._faults = raw, faults
         self._groups = defaultdict[int, list[Draft]](list)
         for draft in (one for one in self.drafts if one.group):
             self._groups[draft.group].append(draft)
@@ -136,6 +138,15 @@ class LinkFile:
             if one in columns
         )
         return tuple(hashlib.sha256(repr(one).encode()).hexdigest()[:16] for one in texts)
+
+    def read_partly(self) -> list[Draft]:
+        """Read what a file that only lacks columns says of its trades, which are all rejected."""
+        # Without headings, the columns may have moved. A blotter changes no trade.
+        is_readable = self.layout.table.header and not self.layout.contract.is_blotter
+        if not (is_readable and self._faults and all(one.code in _LACKING for one in self._faults)):
+            return []
+        drafts, _, _, self.identities = read_trades(self.layout, self._raw)
+        return [one for one in drafts if one.successor is None]
 
     def list_parts(self, draft: Draft) -> Sequence[Draft]:
         """List the drafts that are accepted or rejected together with one, including that one."""
@@ -253,6 +264,13 @@ class LinkFile:
                 stamps = self._list_stamps(draft)
                 cells = [[one for one in row if one[1] and one[0] not in stamps] for row in cells]
                 cells.append([(ACTION, row.values[ACTION]) for row in rows])  # the envelope may state it
+                # A later file may return to earlier figures, so a correction's time is part of it.
+                if VERSION not in self.layout.columns:
+                    cells += (
+                        [(VERSION, row.values[VERSION])]
+                        for row in rows
+                        if VERSION in row.values and row.values[ACTION] == AMEND
+                    )
             digest = hashlib.sha256(f"{earlier.get(draft.line, '')}{cells!r}".encode()).hexdigest()
             if (later := draft.successor) and later.terms.get(REFERENCE) == draft.terms.get(REFERENCE):
                 earlier[later.line] = digest

@@ -54,9 +54,9 @@ class RowHistory:
             if above in (Relation.NEW, Relation.REBOOKS, Relation.CORRECTS, Relation.CANCELS):
                 self.current = stated
                 self.applied.append(row)
-        # A change would end the hold of the rejected version, and a booking would be instructed unheld.
+        # A change would end the hold of the rejected version, whereas a booking gets that hold.
         last = rows[-1][0]
-        if self.applied and last.version is not None and last.version < self.rejected:
+        if self.applied and self.sent and last.version is not None and last.version < self.rejected:
             raise BlockError("below_rejected_version", last.line, stated=last.version, highest=self.rejected)
 
     def _classify(self, row: KeyedRow, stated: BlockRow | None, above: Relation | None) -> tuple[Mark, Fit]:

@@ -59,6 +59,7 @@ from node.pipeline.tables.currencies import (
     list_currency_marks,
     settlement_currency_of,
 )
+from node.pipeline.tables.document_time import list_envelope_columns, read_creation
 from node.pipeline.tables.documents.checks import check_cells
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.layout import Layout
@@ -185,6 +186,7 @@ class RowReader:
         self._quantity_columns = {one: at for one, (at, *_) in layout.columns.items() if is_quantity(one)}
         self._price_and_charges = {at: one for at, one in layout.meanings.items() if one in (PRICE, *CHARGES)}
         self._security_columns = [*layout.columns.get(SECURITY, ()), *layout.columns.get(SECURITY_NAME, ())]
+        self._envelope = [] if self._form.is_attended else list_envelope_columns(layout)
         # A trade's rows name the same security, and so do many trades.
         securities, remember = self._known.directory.securities, lru_cache(_SECURITIES_MAX)
         self._read_codes = remember(self._read_codes_and_names)
@@ -207,6 +209,7 @@ class RowReader:
         row, self._form.line = Row(source, errors=[*check_cells(self._layout, source)]), source.line
         for index, meaning, read_cell in self._read_columns:
             read_cell(row, index, meaning)
+        row.values |= read_creation([source.cells[at].text for at in self._envelope])
         self._read_fund(row)
         marks = list_currency_marks(self._layout, source)
         currency = self._read_security(row, marks)

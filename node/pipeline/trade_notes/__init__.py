@@ -4,5 +4,7 @@ trade_note    notes, assignments and reminders, which both parties to a trade re
 user_action   actions of an institution's users, which only its own providers can read
 case          a trade's assignee and open reminder, derived from its notes
 objections    a firm's objection in a rejected message, for the journal
-recorder      stores both kinds from the ledger
+doubt_records the messages that are not applied, which only their firm's providers can read
+earlier_holds turns an earlier release's holds for waiting corrections into doubts
+recorder      stores all kinds from the ledger
 """

@@ -128,12 +128,17 @@ def start_request(
 
 def request_clearance(connection: sqlite3.Connection, note: Clearance) -> None:
     """Queue a note for the ledger, unless it is there or on its way."""
-    content = canonical_bytes(note)
-    if outbox_table.has_body(connection, "word", content):
-        return
+    if not outbox_table.has_body(connection, "word", canonical_bytes(note)):
+        queue_note(connection, note)
+
+
+def queue_note(connection: sqlite3.Connection, note: Clearance) -> None:
+    """Queue a note unless the ledger has it. This does not search the outbox, which may be long."""
     query = "SELECT 1 FROM clearance WHERE topic = ? AND name = ? AND is_answer = ?"
     if not fetch_all(connection, query, note.topic, note.name, note.is_answer):
-        queue_casework(connection, "word", content, note.institution, note.broker, note.investor)
+        queue_casework(
+            connection, "word", canonical_bytes(note), note.institution, note.broker, note.investor
+        )
 
 
 def give_clearance(

@@ -36,7 +36,7 @@ from node.core.store.journal_rows import build_objection_row, has_objections
 from node.core.store.journal_table import name_deal, name_deal_of
 from node.core.store.store import fetch_all
 from node.pipeline.history.by_reference import find_pending_submissions
-from node.pipeline.trade_notes.clearance import CLEARANCE, Clearance, request_clearance
+from node.pipeline.trade_notes.clearance import CLEARANCE, Clearance, queue_note
 
 OBJECTION: Final = "objection"  # the question of a note
 _OPPOSITES: Final = {
@@ -217,7 +217,7 @@ def publish_stance(connection: sqlite3.Connection, source: str, placed: PlacedSt
         kept=stance.fund,
         is_answer=True,
     )
-    request_clearance(connection, note)
+    queue_note(connection, note)
 
 
 def may_be_objection(raw: bytes) -> bool:

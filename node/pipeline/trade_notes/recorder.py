@@ -17,6 +17,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SealedEntry
 from node.core.store.shared_ids import HalfId, find_stored_id
 from node.pipeline.trade_notes.clearance import Clearance, delete_clearances, store_clearance
+from node.pipeline.trade_notes.doubt_records import DoubtRecord, delete_doubts, save_doubt
 from node.pipeline.trade_notes.objections import delete_noted, enter_note
 from node.pipeline.trade_notes.trade_note import TRADE_NOTE
 from node.pipeline.trade_notes.user_action import USER_ACTION, UserAction
@@ -75,9 +76,21 @@ class CaseworkRecorder:
         connection.execute("INSERT OR IGNORE INTO deed VALUES (?, ?, ?, ?, ?, ?, ?)", row)
         return action
 
+    def store_doubt(self, connection: sqlite3.Connection, sp: str, position: int, entry: SealedEntry) -> None:
+        """Decrypt and store a doubt, if this node has its key. Raises EncryptionError."""
+        if (secret := self._secrets.find(connection, entry.key_id)) is None:
+            return
+        try:
+            record = DoubtRecord.model_validate_json(decrypt_entry(entry, secret, sp))
+        except ValueError as error:
+            raise UnreadableRecordError("not a doubt that this release can read") from error
+        self._check(record.firm, (secret.broker,), sp, position)
+        save_doubt(connection, record)
+
     def delete_actions(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> bool:
-        """Delete a destroyed day's user actions; return whether a long-lived key could still open one."""
+        """Delete a destroyed day's actions and doubts; return whether a long-lived key can still open one."""
         connection.execute("DELETE FROM deed WHERE institution = ? AND day = ?", (lei, day.isoformat()))
+        delete_doubts(connection, day, lei)
         return self._secrets.forget(connection, lei, day)
 
     def _check(self, lei: str, may: Iterable[str], sp: str, position: int) -> None:

@@ -14,11 +14,12 @@ from node.core.store import decrypted_table, journal_table, outcome_table
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
 from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.trade_notes.doubt_records import DoubtState, Topic, iter_doubts
 from node.pipeline.trade_notes.objections import StanceParties, list_noted
 from node.reporting.inspection.store_reader import StoreReader
 
 
-def filter_objections(view: StoreReader, rejections: Iterable[str]) -> set[str]:
+def filter_objections(view: StoreReader, institution: str, rejections: Iterable[str]) -> set[str]:
     """Return the ids of the rejections that their firm need not send again.
 
     A negative response to an agreed trade cannot be corrected. And a firm that has confirmed the agreed
@@ -28,7 +29,12 @@ def filter_objections(view: StoreReader, rejections: Iterable[str]) -> set[str]:
     read_deal = cache(partial(ConflictReader(view.network_state).read_deal, connection))
     for name, source, position in decrypted_table.locate_rejections(connection, rejections):
         with suppress(ArchivedDayError):  # the item stays
-            if position is not None and _is_too_late(connection, position):
+            if position is not None and (
+                _is_too_late(connection, position) or _was_early(connection, institution, source, position)
+            ):
+                found.add(name)
+                continue
+            if position is None and _is_repaired(connection, institution, source):
                 found.add(name)
                 continue
             unanswered = list[bool]()
@@ -40,6 +46,19 @@ def filter_objections(view: StoreReader, rejections: Iterable[str]) -> set[str]:
             if unanswered and not any(unanswered):
                 found.add(name)
     return found
+
+
+def _is_repaired(connection: sqlite3.Connection, institution: str, source: str) -> bool:
+    """Return whether the doubts of a rejected change have all ended, as when its reference is corrected."""
+    doubts = iter_doubts(connection, institution, Topic.SOURCE, shorten_source(source))
+    first = next(doubts, None)
+    return first is not None and all(one.kind and one.state is DoubtState.ENDED for one in (first, *doubts))
+
+
+def _was_early(connection: sqlite3.Connection, institution: str, source: str, position: int) -> bool:
+    """Return whether a message that came before its target has been accepted since, at this position."""
+    doubts = iter_doubts(connection, institution, Topic.SOURCE, shorten_source(source))
+    return any(one.is_unknown for one in doubts) and not outcome_table.is_rejected_at(connection, position)
 
 
 def _is_too_late(connection: sqlite3.Connection, position: int) -> bool:

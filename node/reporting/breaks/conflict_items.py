@@ -18,8 +18,10 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.settlement.next_step import Standing
 from node.consortium.setup.page_settings import Act
-from node.core.store import instruction_table, journal_table
+from node.core.store import instruction_table, journal_table, raw_table
 from node.core.store.errors import ArchivedDayError
+from node.pipeline.clients.direct_replies import NO_REFERENCE
+from node.pipeline.history.message_state import format_origin
 from node.pipeline.history.trade_results import find_last
 from node.pipeline.settlement.answered_conflicts import (
     Parties,
@@ -29,6 +31,7 @@ from node.pipeline.settlement.answered_conflicts import (
 from node.pipeline.settlement.conflicts import ConflictReader, may_have_missed
 from node.pipeline.settlement.holds import HoldReason
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.trade_notes.doubt_records import DoubtRecord, find_objecting
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.models import Words
@@ -48,6 +51,7 @@ from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
 
 LINES_MAX: Final = 20  # of a message in the work queue
+CONFLICT_GROUP: Final = "settlement-conflict"
 _REFERENCES_MAX: Final = 3
 # Release 0.8.0 had these two items, whose groups and dismissals stay valid.
 _KINDS: Final = {Cause.NOTICE_CANCELLED: "notice", Cause.REFUSED: "request"}
@@ -243,6 +247,7 @@ def _build_item(builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConfl
     else:  # the dismissal of one message must not hide another
         kind, part = "conflict", f"{first.firm} {since} {len(messages)}"
     key = build_item_key(kind, trade.id, part)
+    doubt = _find_doubt(builder.view, builder.institution, first)
     # A dismissal releases nothing, so it must hide no hold, and no question that the other side waits for.
     is_dismissible = state in ("sent", "elsewhere") and (kind != "conflict" or not found.is_own)
     return builder.for_trade(
@@ -252,10 +257,12 @@ def _build_item(builder: QueueItemBuilder, trade: IndexedTrade, found: OpenConfl
         key=key,
         dismissible=key if is_dismissible else None,
         group=f"settlement-{kind}",
-        title=_write_title(found, name, state),
+        title=_write_title(found, name, state, doubt),
+        message=doubt and doubt.reference,
+        file=doubt and _name_file(builder.view.connection, doubt),
         step=words(_choose_step(found), name=name),
         note=words("conflict_one_sided", name=name) if found.is_one_sided else None,
-        conflict=_describe_conflict(found, name),
+        conflict=_describe_conflict(builder.view, builder.institution, found, name),
         columns=_fill_columns(found),
         cited=tuple(_cite_other_trades(builder, trade, found)),
     )
@@ -282,9 +289,9 @@ def _fill_columns(found: OpenConflict) -> ColumnValues | None:
     return ColumnValues(field, agreed, stated, fund, more, ("agreed", "stated"))
 
 
-def _write_title(found: OpenConflict, name: str, state: str) -> Words:
+def _write_title(found: OpenConflict, name: str, state: str, doubt: DoubtRecord | None) -> Words:
     first = found.conflicts[0]
-    parts = [describe_cause(first, name, is_own=found.is_own)]
+    parts = [describe_cause(first, name, doubt, is_own=found.is_own)]
     if first.cause is Cause.REFUSED:
         return parts[0]
     # A correction and the message that it replaces are one contradiction.
@@ -304,10 +311,31 @@ def _abbreviate(references: Sequence[str]) -> str:
     return ", ".join(references[:_REFERENCES_MAX]) + (f" (+{more})" if more > 0 else "")
 
 
-def describe_cause(conflict: Conflict, name: str, *, is_own: bool) -> Words:
+def _find_doubt(view: StoreReader, lei: str, conflict: Conflict) -> DoubtRecord | None:
+    """Return the reader's own message that has raised an objection, if it has a name to show."""
+    doubt = find_objecting(view.connection, lei, conflict.content) if conflict.content else None
+    is_change = doubt is not None and (doubt.is_scoped or conflict.cause is Cause.CHANGE_REJECTED)
+    return doubt if doubt is not None and is_change else None
+
+
+def _name_file(connection: sqlite3.Connection, doubt: DoubtRecord) -> str | None:
+    """Return the name of the file that held a doubt's message, if this node has received it in one."""
+    origins = (
+        raw_table.read_origin(connection, raw) for raw in raw_table.list_arrivals_of(connection, doubt.source)
+    )
+    return next((format_origin(one) for one in origins if format_origin(one) != one), None)
+
+
+def describe_cause(conflict: Conflict, name: str, doubt: DoubtRecord | None = None, *, is_own: bool) -> Words:
     """Say how a message contradicts the trade. name: of its firm; for a refusal, of the refusing one."""
     if conflict.cause is Cause.REFUSED:
         return words("queue_request_rejected", name=name)
+    if doubt is not None and doubt.repeats:
+        return words("conflict_applied_late", message=doubt.repeats, reference=conflict.reference)
+    if doubt is not None and doubt.reference != NO_REFERENCE:
+        code = "conflict_unapplied_accepted" if conflict.cause is Cause.OBJECTED else "conflict_unapplied"
+        code = "conflict_unapplied_same" if doubt.reference == conflict.reference else code
+        return words(code, message=doubt.reference, reference=conflict.reference)
     code = f"conflict_{conflict.cause}" + ("_own" if is_own else "")
     return words(code, name=name, reference=conflict.reference)
 
@@ -320,7 +348,7 @@ def _choose_step(found: OpenConflict) -> str:
     return "conflict_one_sided_step" if found.answers else "conflict_their_step"
 
 
-def _describe_conflict(found: OpenConflict, name: str) -> TradeConflict:
+def _describe_conflict(view: StoreReader, lei: str, found: OpenConflict, name: str) -> TradeConflict:
     first, (lines, more_lines) = found.conflicts[0], _describe_lines(found.funds, LINES_MAX)
     return TradeConflict(
         firm=first.firm,
@@ -330,7 +358,7 @@ def _describe_conflict(found: OpenConflict, name: str) -> TradeConflict:
         lines=lines,
         more_lines=more_lines,
         messages=tuple(
-            _describe_message(same, name, LINES_MAX, is_own=found.is_own)
+            _describe_message(same, name, LINES_MAX, _find_doubt(view, lei, same[0]), is_own=found.is_own)
             for same in split_by_message(found.conflicts)
         ),
     )
@@ -346,20 +374,20 @@ def describe_messages(
     role = Parties(last.broker, last.investor).get_role(lei)
     name = view.name_of(last.investor if role is Role.BROKER else last.broker)
     return tuple(
-        _describe_message(same, name, None, is_own=same[0].firm is role)
+        _describe_message(same, name, None, _find_doubt(view, lei, same[0]), is_own=same[0].firm is role)
         for same in split_by_message(conflicts)
     )
 
 
 def _describe_message(
-    conflicts: Sequence[Conflict], name: str, limit: int | None, *, is_own: bool
+    conflicts: Sequence[Conflict], name: str, limit: int | None, doubt: DoubtRecord | None, *, is_own: bool
 ) -> ConflictMessage:
     first, (lines, more_lines) = conflicts[0], _describe_lines(conflicts, limit)
     return ConflictMessage(
         firm=first.firm,
         cause=first.cause.value,
         reference=first.reference,
-        text=describe_cause(first, name, is_own=is_own),
+        text=describe_cause(first, name, doubt, is_own=is_own),
         holds=any(one.effect is Effect.HOLD for one in conflicts),
         is_tied=first.is_tied,
         funds=tuple(one for one in dict.fromkeys(each.agreed.line.fund for each in conflicts) if one),

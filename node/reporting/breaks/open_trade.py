@@ -51,7 +51,7 @@ class RejectionSummary:
 
     key: identifies it in the work queue. file: the file that it came in, if other trades of it were accepted.
     is_response: it has no reference, and goes by that of the message which it answers.
-    outlines: of its trades, as far as they could be read.
+    outlines: of its trades, as far as they could be read. file_key: identifies its file in the work queue.
     """
 
     called: str
@@ -63,6 +63,7 @@ class RejectionSummary:
     file_name: str = ""
     is_response: bool = False
     outlines: tuple[TradeOutline, ...] = ()
+    file_key: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,9 +21,9 @@ from node.reporting.breaks.reasons import REFUSING, UNSENT, Kind
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.touch_causes import TouchCause
 from node.reporting.breaks.unlinked_rejections import (
-    build_rejection_item,
     describe_files,
     describe_rejection,
+    list_rejection_items,
 )
 from node.reporting.breaks.unresolved_rejections import UnresolvedRejections
 from node.reporting.breaks.values import subtract_values
@@ -75,8 +75,8 @@ def list_break_items(
                 item = build_break_item(builder, cause, own, trade, details[name], files=files)
                 placed.add(item.dismissible)
                 yield item
-    yield from (
-        build_rejection_item(builder, one, files) for one in rejected.messages if one.key not in placed
+    yield from list_rejection_items(
+        builder, [one for one in rejected.messages if one.key not in placed], files
     )
 
 

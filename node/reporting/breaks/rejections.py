@@ -6,6 +6,7 @@ by the identifiers in its text, such as the order number.
 
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -112,6 +113,7 @@ class _Arrival(NamedTuple):
     file: PartlyAcceptedFile | None = None
     is_final: bool = True
     is_single: bool = False  # they held only one message
+    by_word: Mapping[bytes, Sequence[bytes]] = {}
 
 
 class RejectionFinder:
@@ -271,9 +273,8 @@ def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
         named = tuple(decrypted_table.list_first_references(store, accepted[:ACCEPTED_NAMED_MAX]))
         file = PartlyAcceptedFile(raw, format_origin(origin), len(states), len(accepted), named)
     is_final = state != "stored" and MessageState.UNDER_WAY not in states.values()
-    return _Arrival(
-        origin, split_answers(content)[1].splitlines(), frozenset(accepted), file, is_final, is_single
-    )
+    lines = split_answers(content)[1].splitlines()
+    return _Arrival(origin, lines, frozenset(accepted), file, is_final, is_single, _index_rows(lines))
 
 
 def _scan(
@@ -285,23 +286,41 @@ def _scan(
     sent = remove_date(reference)
     called = ((known and sent) or file) if arrival.file is not None else (file or sent)
     refusal = RejectionSummary(
-        called, from_microseconds(at), problems, build_rejection_key(name), known, arrival.file, file
+        called,
+        from_microseconds(at),
+        problems,
+        build_rejection_key(name),
+        known,
+        arrival.file,
+        file,
+        file_key=build_item_key("file", arrival.origin) if file else "",
     )
-    own = _own_rows(arrival.rows, sent.encode())
+    own = _own_rows(arrival, sent.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))
     is_whole = not known and not arrival.accepted and len(arrival.rows) <= FILE_ROWS_MAX
     is_table = not any(map(_MARKUP.search, arrival.rows[:1]))  # a line of JSON or XML may hold many trades
-    lines = [row for row in arrival.rows if is_whole and is_table and _DIGIT.search(row)]
+    lines = [row for row in arrival.rows if _DIGIT.search(row)] if is_whole and is_table else []
     rows = tuple(frozenset(_WORDS.findall(row)) for row in lines)
     values = (one.encode(errors="replace") for one in (known, *(each.value for each in problems)))
     text = b"\n".join((*(arrival.rows if arrival.is_single else own), *values))
     return ScannedRejection(refusal, known, at, words, rows, text, change_rows=list_change_rows(lines))
 
 
-def _own_rows(rows: Sequence[bytes], reference: bytes) -> Sequence[bytes]:
+def _index_rows(rows: Sequence[bytes]) -> dict[bytes, list[bytes]]:
+    """List a file's rows by each of their words."""
+    found = defaultdict[bytes, list[bytes]](list)
+    for row in rows:
+        for word in set(_WORDS.findall(row)):
+            found[word].append(row)
+    return found
+
+
+def _own_rows(arrival: _Arrival, reference: bytes) -> Sequence[bytes]:
     """Return the rows of a file that have a reference, as a whole word if any does: A10 is not A1."""
-    if len(rows) <= 1:
+    if len(rows := arrival.rows) <= 1:
         return rows
+    if reference in arrival.by_word:
+        return arrival.by_word[reference]
     holding = [row for row in rows if reference in row]
     whole = re.compile(rb"(?<![0-9A-Za-z])%b(?![0-9A-Za-z])" % re.escape(reference))
     return [row for row in holding if whole.search(row)] or holding  # fixed-width fields have no separator

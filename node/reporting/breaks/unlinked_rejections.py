@@ -5,6 +5,7 @@ Until the counterparty sends its side, no trade shows that such a message is mis
 
 import hashlib
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
@@ -28,6 +29,7 @@ from node.reporting.inspection.store_reader import StoreReader
 QUESTIONS_PATH = "/questions"
 REJECTED_PATH = "/rejected"
 PROBLEMS_MAX: Final = 2  # of one rejected message
+FILE_ITEMS_MAX: Final = 20  # a file with more rejected trades is one item
 NAMED_MAX: Final = 3  # references listed per fault
 MISSING_NAMED_MAX: Final = 10  # references listed per file
 _WORD: Final = re.compile(r"(?<!\S)[a-z]+(?![\w-])")
@@ -46,6 +48,29 @@ def group_rejections(
         _cause(view, institution, fault, [refusal for _, refusal in group], files)
         for fault, group in groupby(faults, key=itemgetter(0))
     )
+
+
+def list_rejection_items(
+    builder: QueueItemBuilder, refusals: Sequence[RejectionSummary], files: Mapping[int, Words]
+) -> Iterator[QueueItem]:
+    """Yield an item for each rejection, given latest first, but only one for a file that has many."""
+    by_file = defaultdict[str, list[RejectionSummary]](list)
+    for one in refusals:
+        by_file[one.file_key or one.key].append(one)
+    for same in by_file.values():
+        if len(same) <= FILE_ITEMS_MAX:
+            yield from (build_rejection_item(builder, one, files) for one in same)
+            continue
+        first = same[-1]
+        why = join_words("join_sentences", map(describe_problem, first.problems[:PROBLEMS_MAX]))
+        title = words("queue_rejected_rows", count=len(same), file=first.file_name, problems=why)
+        fields = describe_rejection(first, files) | _describe_trade(
+            builder, [each for one in same for each in one.outlines]
+        )
+        fields |= {"title": title, "summary": title, "message": None, "dismissible": first.file_key}
+        yield builder.without_trade(
+            first.at, QueueCause.REJECTED, key=first.file_key, reference=first.file_name, **fields
+        )
 
 
 def build_rejection_item(

@@ -142,8 +142,10 @@ def track_rejections(
         name for name, one in reversed(state.waiting.items()) if one.position + POSITIONS_AT_ONCE >= size
     ]
     answers = finder.load(view, reversed(state.answers))
+    messages = [one.refusal for one in finder.load(view, checked).values()]
+    dismissed = filter_dismissed(view.connection, institution, {one.file_key for one in messages} - {""})
     return UnresolvedRejections(
-        tuple(one.refusal for one in finder.load(view, checked).values()),
+        tuple(one for one in messages if one.file_key not in dismissed),
         tuple((state.answers[name], one.refusal) for name, one in answers.items()),
         is_complete=len(checked) == len(state.waiting),
     )
@@ -279,7 +281,7 @@ def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
     kept -= filter_cancelled(view.connection, state.waiting) | filter_continued(
         view.connection, state.waiting
     )
-    kept -= filter_objections(view, kept & state.waiting.keys())
+    kept -= filter_objections(view, institution, kept & state.waiting.keys())
     replaced = find_replacements(view.connection, state.waiting)
     kept -= replaced.keys()
     state.waiting = {name: one for name, one in state.waiting.items() if name in kept}

@@ -19,6 +19,7 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.preview.models import add_by_currency
 from node.pipeline.trade_view.trade_summary import TradeSummary
+from node.reporting.breaks.conflict_items import CONFLICT_GROUP
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.position_items import LATE_GROUP
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
@@ -69,7 +70,11 @@ _OUTCOMES = {ActionStatus.DONE: "sent", ActionStatus.LATER: "unanswered", Action
 SEND_SECONDS: Final = 90.0  # to check the previews, to send, and to wait for the agreements
 CHANGED_MAX: Final = 20  # changed trades listed in the result
 FORM_BYTES_MAX: Final = 128 * 1024
-_ACTIONS_OF_GROUPS: Final = {SSI_GROUP: (BulkAction.REINSTRUCT,), LATE_GROUP: LATE_ANSWERS}
+_ACTIONS_OF_GROUPS: Final = {
+    SSI_GROUP: (BulkAction.REINSTRUCT,),
+    LATE_GROUP: LATE_ANSWERS,
+    CONFLICT_GROUP: (BulkAction.CONFIRM_FIGURES,),
+}
 """The actions on a trade that are chosen through an item of another key: an instruction, or a question."""
 
 

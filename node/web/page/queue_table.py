@@ -49,7 +49,7 @@ from node.web.page.renderer import Translator, in_language
 from node.web.page.requested_changes import RequestedChanges
 from node.web.page.sources import PageData
 from node.web.page.views import Viewer
-from node.workflow.trade_actions.bulk import LATE_ANSWERS
+from node.workflow.trade_actions.bulk import LATE_ANSWERS, BulkAction
 from node.workflow.users.user import User
 
 PAGE_ITEMS: Final = 100
@@ -110,6 +110,11 @@ class QueueRow:
     def field(self) -> str:
         """The name of the row's checkbox."""
         return "trade" if self.item.trade and self.item.key == self.item.trade.id else "item"
+
+    @property
+    def group(self) -> str:
+        """What it shares with the rows that are selected with it: its cause, or the message that holds it."""
+        return _name_group(self.item)
 
     @property
     def advice(self) -> Words | None:
@@ -225,7 +230,7 @@ def build_table(
         page=page,
         mine=sum(map(is_mine, tabs[asked.tab])),
         tabs={name: len(some) for name, some in tabs.items()},
-        groups=Counter(one.group for one in items),
+        groups=Counter(map(_name_group, items)),
         choices=_list_choices(tabs[asked.tab], asked, say),
         revisions=tuple(total_revisions(items, say)),
     )
@@ -270,6 +275,10 @@ def may_approve(person: User, item: QueueItem) -> bool:
     )
 
 
+def _name_group(item: QueueItem) -> str:
+    return f"held by {item.file or item.message}" if item.conflict and item.message else item.group
+
+
 def _is_mine(person: User, item: QueueItem) -> bool:
     """Return whether an item is assigned to a user, or awaits an approval that the user can give."""
     is_assigned = item.assignee_firm is None and item.assignee == person.full_name
@@ -288,6 +297,8 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str, *, is_w
             actions += ["withdraw"] if is_waiting else usual.split()
         if item.group == LATE_GROUP:
             actions += LATE_ANSWERS
+        if item.conflict is not None and item.message:
+            actions += [BulkAction.CONFIRM_FIGURES]
         if item.dismissible:
             actions += ["reinstruct", "keep"] if item.group == SSI_GROUP else ["dismiss"]
     actions += ["assign"] if person.may(Permission.ACT) and not is_waiting else []

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from canonical.amounts import total
+from canonical.journal.conflicts import OBJECTIONS
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
@@ -45,6 +46,7 @@ class BulkAction(StrEnum):
     RECALCULATE = "recalculate"  # also consents to that, and corrects an open trade to the tariff
     NOT_INSTRUCTED = "not_instructed"  # the two answers about late releases
     INSTRUCTED_BY_HAND = "instructed_by_hand"
+    CONFIRM_FIGURES = "confirm_figures"  # only against objections, which have no figures to compare
 
 
 _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is available is taken
@@ -59,6 +61,7 @@ _ACTS: Final[Mapping[BulkAction, tuple[Act, ...]]] = {  # the first that is avai
     BulkAction.RECALCULATE: (Act.RECALCULATE, Act.CONSENT, Act.CORRECT),
     BulkAction.NOT_INSTRUCTED: (Act.NOT_INSTRUCTED,),
     BulkAction.INSTRUCTED_BY_HAND: (Act.INSTRUCTED_BY_HAND,),
+    BulkAction.CONFIRM_FIGURES: (Act.CONFIRM_FIGURES,),
 }
 LATE_ANSWERS: Final = (BulkAction.NOT_INSTRUCTED, BulkAction.INSTRUCTED_BY_HAND)
 
@@ -90,6 +93,7 @@ class Exclusion(StrEnum):
     NEEDS_AMENDMENT = "needs_amendment"
     NOT_PROVED = "not_proved"
     NOT_LATE = "not_late"
+    NO_OBJECTION = "no_objection"
     NO_PROPOSAL = "no_proposal"
     OWN_PROPOSAL = "own_proposal"
     SEVERAL_PROPOSALS = "several_proposals"
@@ -154,7 +158,12 @@ def _review(
         view,
         rights,
         trade.id,
-        lambda one: one.act in acts and one.is_by_books is is_by_books and not one.successor,
+        lambda one: (
+            one.act in acts
+            and one.is_by_books is is_by_books
+            and not one.successor
+            and all(each.cause in OBJECTIONS for each in one.conflicts)
+        ),
     )
     if now.standing is None:
         is_over = trade.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
@@ -187,6 +196,8 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
     """Return the first reason why an action is not available."""
     if action in LATE_ANSWERS:
         return Exclusion.NOT_LATE
+    if action is BulkAction.CONFIRM_FIGURES:
+        return Exclusion.NO_OBJECTION
     if now.wrong_amounts:
         return Exclusion.WRONG_AMOUNT
     if action in (BulkAction.CONSENT, BulkAction.REFUSE):

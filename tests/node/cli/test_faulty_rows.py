@@ -101,6 +101,6 @@ def test_a_move_to_an_unknown_broker_says_how_to_cancel_the_trade(links, block, 
     with links(**block).restart() as link:
         for change in ({}, action | RIVAL):
             link.send(write(A | block | change, B | block | change))
-        assert "still stands, and can be instructed. To cancel it" in link.take_rejections()
+        assert "still stands, and is held if these rows may change it. To cancel it" in link.take_rejections()
         assert list_quantities(link) == [1000]
         assert link.send(write(A | block | CANCEL, B | block | CANCEL)) == ["cancel"]

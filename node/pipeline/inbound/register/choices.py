@@ -119,6 +119,10 @@ def _is_replacement(holder: Holder) -> bool:
 def _check_only_holder(change: Claim, holder: Holder) -> OneHolder | Unclear:
     """Let a change have other dates or other terms, but not both: its own trade may never have arrived."""
     day, differences = change.trade.trade_date, holder.compare(change) - {Term.COUNTERPARTY}
+    # Another order's number, with figures of its own, is not a mistake in one field: the reference is.
+    is_unlike = {Term.PRICE, Term.QUANTITY if change.is_cancellation else Term.FUNDS} <= differences
+    if Term.ORDER in differences and (is_unlike or (change.is_cancellation and Term.FUNDS in differences)):
+        return Unclear((holder,))
     if holder.has_date(day) or holder.state is not HolderState.SUBMITTED:
         return OneHolder(holder)
     if day is None:

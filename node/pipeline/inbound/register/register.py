@@ -11,6 +11,7 @@ from typing import Final
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult
+from adapters.mapping.multipart import read_parts
 from adapters.messages import CodedText
 from canonical.journal.stances import RESPONSES, Stance, StanceKind
 from canonical.problems import Rule
@@ -31,9 +32,9 @@ from node.pipeline.clients.rejected_outlines import list_stated_documents, with_
 from node.pipeline.clients.staff import StaffClient
 from node.pipeline.clients.stated_objections import NegativeStatus
 from node.pipeline.history.dated_names import add_date, remove_date
-from node.pipeline.history.trade_outline import TradeOutline, load_outlines
+from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, load_outlines
 from node.pipeline.history.waiting_messages import list_named
-from node.pipeline.inbound.doubts import reject_doubt
+from node.pipeline.inbound.doubts.rejections import reject_doubt
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.register.choices import Holder, HolderState
@@ -63,6 +64,7 @@ from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.verdicts import Mark
 
 _LISTED_MAX: Final = 5
+_WITH_FUNDS: Final = frozenset(("broker", "investor", "allocations", "funds"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,15 +88,26 @@ class ReferenceRegister:
         self._readers: dict[str, HolderReader] = {}
         self._decoded: tuple[int, dict[str, NativeMessage]] = (-1, {})  # the last arrival that was read again
         self._counterparties: dict[str, str] = {}
+        self._repeated: dict[str, TradeOutline] = {}
+        self._reused = set[str]()
         parts.decoded.rename = self._name_reopened
 
     def close(self) -> None:
         """Clear the batch's caches."""
         self._readers, self._decoded, self._counterparties = {}, (-1, {}), {}
+        self._repeated, self._reused = {}, set()
 
     def get_counterparty(self, item: UnresolvedMessage) -> str:
         """Return the counterparty of the holder that a named message cites; empty if it has none."""
         return self._counterparties.get(item.source, "")
+
+    def get_repeated(self, source: str) -> TradeOutline | None:
+        """Return the terms that a named cancellation repeats."""
+        return self._repeated.get(source)
+
+    def is_reused(self, source: str) -> bool:
+        """Return whether an earlier message has the name that a valid one has got."""
+        return source in self._reused
 
     def name(
         self, connection: sqlite3.Connection, client: Client, raw: StoredArrival | None, item: ReadItem
@@ -154,11 +167,16 @@ class ReferenceRegister:
         ):
             repeated = self._read_again(client, raw, ready.name, ready.source)
             claim = replace(claim, trade=replace(repeated, counterparty=claim.trade.counterparty))
+        if claim.is_cancellation:
+            funds = claim.trade.funds or self._read_funds(client, raw, ready)
+            self._repeated.setdefault(ready.source, replace(claim.trade, funds=funds))
         claim = replace(claim, has_versions=claim.is_statement and may_reuse_reference(client, ready.name))
         namer = self._open(connection, client, claim, is_resolved=raw is None)
         names = namer.name_all()
         named = ready if names.is_plain else rename_submission(ready, names)
         named = rename_mentions(named, namer.name_mention)
+        if named.submission.messages[0].reference in names.namesakes:
+            self._reused.add(ready.source)
         if not names.doubts:
             return NamedItem(named, names.namesakes)
         doubt = _build_doubt(claim, names.doubts)
@@ -201,6 +219,12 @@ class ReferenceRegister:
         claim = self._read_native(client, item, mapped)
         names = self._open(connection, client, claim).name_all()
         self._counterparties[item.source] = names.counterparty
+        if claim.is_cancellation:
+            funds = self._read_decoded_funds(client, item)
+            answers = next(iter(claim.answered), "")
+            self._repeated[item.source] = replace(
+                claim.trade, funds=claim.trade.funds or funds, answers=answers
+            )
         if client.is_part(item.name, item.decoded):
             self._avoid_stale_set(connection, client, item, claim, names)
         else:  # its own reference is named once its counterparty is certain
@@ -329,6 +353,22 @@ class ReferenceRegister:
         if (decoded := self._decoded[1].get(source)) is None:
             return TradeOutline(kinds=("cancellation",))
         return self._read_stated(client, self._parser().check(client, name, (decoded,), source).mapped).trade
+
+    def _read_funds(
+        self, client: Client, raw: StoredArrival | None, ready: ParsedSubmission
+    ) -> tuple[OutlinedFund, ...]:
+        decoded = self._decoded[1].get(ready.source) if raw and raw.id == self._decoded[0] else None
+        return (
+            self._read_decoded_funds(client, UnresolvedMessage(ready.name, decoded, ready.source))
+            if decoded
+            else ()
+        )
+
+    def _read_decoded_funds(self, client: Client, item: UnresolvedMessage) -> tuple[OutlinedFund, ...]:
+        """Read the funds that a cancellation repeats, which only its doubt needs."""
+        given, mapping = client.given(None, item.source), client.mapping(item.name)
+        document = read_parts(mapping, (item.decoded,), given, _WITH_FUNDS).document
+        return self._read_stated(client, MappingResult((), (), "", None, (), document)).trade.funds
 
 
 def _may_be_resend(in_doubt: Claim) -> bool:

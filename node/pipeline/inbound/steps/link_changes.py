@@ -60,7 +60,7 @@ from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
 _UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)
 _BOOKINGS: Final = (Relation.NEW, Relation.RESEMBLES, Relation.REBOOKS, Relation.REVIVES)
-_APPLIED: Final = (*_BOOKINGS, Relation.CORRECTS, Relation.CANCELS)
+_CHANGES: Final = (Relation.CORRECTS, Relation.CANCELS)
 _NO_EFFECT: Final = (Relation.UNCHANGED, Relation.CANCELLED, Relation.WITHDRAWN)
 
 
@@ -166,9 +166,12 @@ class _LinkTrade:
         verdict = judge_rows(self._sent, rows, name, summarise(submission.messages, self._sent.own.role))
         if rows.version is not None and rows.version < (highest or 0) and verdict.relation not in _NO_EFFECT:
             return describe_lower(rows.line, rows.version, highest or 0)
-        # A change of a rejected booking becomes a booking itself.
-        is_applied = verdict.relation in _APPLIED or (verdict.mark, verdict.fit) == (Mark.AMEND, Fit.UNSENT)
-        if is_applied and rows.version is not None and rows.version < (rejected := seen.find_rejected(keys)):
+        # A change would end the hold of the rejected version, whereas a booking gets that hold.
+        if (
+            verdict.relation in _CHANGES
+            and rows.version is not None
+            and rows.version < (rejected := seen.find_rejected(keys))
+        ):
             return Finding("below_rejected_version", values={"stated": rows.version, "highest": rejected})
         if (verdict.mark, verdict.fit) == (Mark.CANCEL, Fit.OTHER_COUNTERPARTY) and self._was_withdrawn():
             verdict = Verdict(Mark.CANCEL, Fit.WITHDRAWN)  # it repeats a row from before the other booking

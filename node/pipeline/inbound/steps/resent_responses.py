@@ -67,10 +67,8 @@ def identify_response(
     if original is None and not is_rejection:
         # Without both times, nothing shows that the firm has decided again.
         original = next((one.response for one in reversed(alike) if not (one.time and stamp.time)), None)
-        # The original of a marked resend may be lost, but its time shows that the rejection came later.
-        is_older = stamp.is_marked and any(
-            one.response is objection and "" < stamp.time < one.time for one in compared
-        )
+        # The firm's own times say which is its last word, whichever arrives first.
+        is_older = any(one.response is objection and "" < stamp.time < one.time for one in compared)
         if objection is not None and (original is not None or is_older):
             return _reject_outdated()
 
@@ -134,9 +132,8 @@ def _find_original(
             return one.response
     if not alike or not stamp.is_marked:
         return None
-    # A session that fills a gap marks messages that never arrived, and keeps their times. Then a rejection
-    # with another time is a second one.
-    if is_rejection and stamp.has_first_time and all(one.time for one in alike):
+    # A session also marks messages that never arrived, so a rejection with another time is a second one.
+    if is_rejection and stamp.time and all(one.time for one in alike):
         return None
     return alike[-1].response  # an engine may give a marked resend a new time
 

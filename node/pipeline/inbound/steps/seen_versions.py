@@ -3,7 +3,7 @@
 Accepted and rejected versions are kept apart. A row below an accepted version is outdated, and objects to
 nothing. A change below a rejected version is not applied either, because it would end that version's hold.
 It still objects, since the figures in force are older than both. A booking below a rejected version is
-rejected, because nothing would hold it.
+applied, and held by that version's doubt.
 """
 
 import sqlite3

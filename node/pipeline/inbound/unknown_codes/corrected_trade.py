@@ -1,13 +1,17 @@
-"""Find the trade that a waiting message corrects or cancels, so that its instructions can be held."""
+"""Find the trade that a waiting message corrects or cancels, and describe the message for its doubt."""
 
 import sqlite3
+from dataclasses import replace
 
+from canonical.journal.stances import Stance, StanceKind
 from canonical.message import Role
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply, build_rejection
+from node.pipeline.clients.message_parser import ParsedSubmission, reject_valid_message
 from node.pipeline.executions.notices import find_notice
 from node.pipeline.executions.records import Order
-from node.pipeline.history.delayed_corrections import iter_corrected_sides
 from node.pipeline.history.waiting_messages import CorrectedTrade, WaitingMessage
+from node.pipeline.inbound.unknown_codes.inspection import Inspection
 from node.pipeline.inbound.unknown_codes.supersession import resolve_for
 
 
@@ -22,10 +26,24 @@ def find_corrected_trade(
     if not other and (messages := next(resolve_for(connection, one, name).iter_submissions(), ())):
         other = (messages[0].investor if role is Role.BROKER else messages[0].broker).lei or ""
     broker, investor = (one.institution, other) if role is Role.BROKER else (other, one.institution)
-    trade = CorrectedTrade(broker=broker, investor=investor, role=role, references=(name,))
-    sides = [side for side in iter_corrected_sides(connection, trade) if side.role is role]
-    in_force = (statement.source.reference for side in sides for statement in side.statements)
-    return trade.model_copy(update={"references": tuple(dict.fromkeys((name, *in_force)))})
+    return CorrectedTrade(broker=broker, investor=investor, role=role, references=(name,))
+
+
+def describe_unapplied(client: Client, one: WaitingMessage, found: Inspection) -> DirectReply:
+    """Build the rejection that a waiting message would get now, with its objection to the original."""
+    if isinstance(reply := found.item, ParsedSubmission):
+        reply = reject_valid_message(client, reply, UNAPPLIED)
+    elif not isinstance(reply, DirectReply):
+        reply = build_rejection(client, one.mapping, found.mapped, one.source, one.echo, (UNAPPLIED,))
+    if one.corrects is None:
+        return reply
+    kind = StanceKind.CANCELS if one.outline.is_cancellation else StanceKind.CORRECTS
+    own = [
+        each._replace(reference=one.corrects.references[0])
+        for each in reply.objections
+        if each.reference == one.outline.target
+    ]
+    return replace(reply, objections=tuple(own or [Stance(kind, one.corrects.references[0])]), valid=None)
 
 
 def _name_original(connection: sqlite3.Connection, client: Client, one: WaitingMessage) -> str:

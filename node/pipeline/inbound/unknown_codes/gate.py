@@ -25,18 +25,18 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.fingerprints import CONTENT
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.history import waiting_messages
-from node.pipeline.history.delayed_corrections import record_correction
 from node.pipeline.history.message_state import MessageState, is_processed, mark_superseded, record_message
 from node.pipeline.history.references import ResolvedReference, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
 from node.pipeline.inbound.decisions import Action, Intent, requires
+from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.failed_messages import list_replaced
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart
 from node.pipeline.inbound.part_replies import reject_set_key
-from node.pipeline.inbound.unknown_codes.corrected_trade import find_corrected_trade
+from node.pipeline.inbound.unknown_codes.corrected_trade import describe_unapplied, find_corrected_trade
 from node.pipeline.inbound.unknown_codes.inspection import Inspection, MessageInspector, TradeItem
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_parts
 from node.pipeline.inbound.unknown_codes.relations import (
@@ -45,7 +45,11 @@ from node.pipeline.inbound.unknown_codes.relations import (
     reuses_reference,
     would_mix_sets,
 )
-from node.pipeline.inbound.unknown_codes.replies import REQUESTED, answer_waiting, reject_waiting
+from node.pipeline.inbound.unknown_codes.replies import (
+    REQUESTED,
+    answer_waiting,
+    reject_waiting,
+)
 from node.pipeline.inbound.unknown_codes.restatements import (
     RestatementFinder,
     describe_booking,
@@ -65,6 +69,7 @@ from node.pipeline.inbound.unknown_codes.supersession import (
 )
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
+from node.pipeline.trade_notes.doubt_records import DoubtState
 
 WAITING_MAX: Final = 2_000  # messages of one institution
 GUEST_WAIT_SECONDS: Final = 86_400  # unless the client's file sets a wait
@@ -84,7 +89,9 @@ class WaitingGate:
         clients: Mapping[str, Client],
         deliveries: DeliveryRouter,
         parts: PartAssembler,
+        doubts: DoubtDesk,
     ) -> None:
+        self._doubts = doubts
         self.journal: WaitingJournal | None = None
         self.checked: dict[int, object] = {}
         self._time_zone: Callable[[], str] = lambda: parser().directory.network.time_zone
@@ -266,11 +273,18 @@ class WaitingGate:
         if isinstance(found.item, ParsedSubmission) and not found.codes:
             new = new.model_copy(update={"booking": describe_booking(found.item.submission)})
         waiting_messages.save(connection, new)
-        record_correction(connection, new)
+        self._raise_doubt(connection, new, found)
         if new.displaces_part:
             self._drop_held(connection, new, new.outline.reference, number=new.outline.number)
         self._institutions.add(new.institution)
         return None
+
+    def _raise_doubt(self, connection: sqlite3.Connection, one: WaitingMessage, found: Inspection) -> None:
+        """Hold what a waiting message may mean, as its rejection would."""
+        client = self._clients[one.client]
+        if not _cancels_waiting(one) and not one.outline.is_response:
+            reply = describe_unapplied(client, one, found)
+            self._doubts.open(connection, client).take_reply(reply, DoubtState.WAITING, arrival=one.raw)
 
     def resume(
         self, connection: sqlite3.Connection, one: WaitingMessage, item: TradeItem | None
@@ -307,6 +321,7 @@ class WaitingGate:
                 update={"codes": found.codes, "outline": one.outline.model_copy(update=party)}
             )
             waiting_messages.save(connection, one)
+        self._raise_doubt(connection, one, found)  # a restored store may lack it
         self._announce(connection, one, ahead)
         return None
 
@@ -324,6 +339,9 @@ class WaitingGate:
     def end(self, connection: sqlite3.Connection, one: WaitingMessage) -> None:
         """End a message's wait, and have the messages behind it checked again."""
         waiting_messages.delete(connection, one)
+        # The other parts of a correction are still to come.
+        if not (one.original and part_table.list_held(connection, one.group)):
+            self._doubts.open(connection, self._clients[one.client]).end_wait(one.source)
         if one.outline.group:
             self._parts.reset_overdue()
         for raw in self._behind.pop(one.source, ()):
@@ -469,6 +487,8 @@ class WaitingGate:
         )
         detail = old.model_dump_json(exclude_defaults=True)
         mark_superseded(connection, old.source, client.name, detail)
+        if old.by:
+            self._doubts.open(connection, client).end_rejected(old.source)
         if self.journal is not None:
             lei = client.institution.lei
             self.journal.record_superseded(connection, lei, raw, detail, self._time_zone())

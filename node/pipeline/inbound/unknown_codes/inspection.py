@@ -58,6 +58,7 @@ class Inspection(NamedTuple):
     outline: MessageOutline
     codes: tuple[UnknownCode, ...]
     is_sound: bool
+    mapped: MappingResult
     lacks_party: bool = False
     is_partial: bool = False
 
@@ -214,7 +215,7 @@ class MessageInspector:
         is_sound = all(is_unknown_code(one) or (lacks_security and _needs_security(one)) for one in problems)
         if isinstance(item, DirectReply) and list_unnumbered_keys(item.echo):
             is_sound = False  # the rows cannot wait: they may form other blocks once the code is known
-        return Inspection(item, outline, codes, is_sound and bool(mapped.reference and mapped.kinds))
+        return Inspection(item, outline, codes, is_sound and bool(mapped.reference and mapped.kinds), mapped)
 
 
 def _with_linked_message(

@@ -22,7 +22,6 @@ from node.core.ledger.entry import EntryKind, OriginEntry
 from node.core.store import outbox_table, part_table, raw_table
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.history import waiting_messages
-from node.pipeline.history.delayed_corrections import record_correction
 from node.pipeline.history.message_state import (
     MessageState,
     find_senders,
@@ -99,8 +98,6 @@ def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Bl
         match cbor2.loads(record) if (record := join_records(connection, content)) else None:
             case ["arrival", receipt, texts, parts]:
                 messages = [WaitingMessage.model_validate_json(text) for text in texts]
-                for message in messages:
-                    record_correction(connection, message)
                 with suppress(ArchivedDayError):  # an arrival is archived only once nothing in it waits
                     _restore_arrival(connection, receipt, messages, parts)
             case ["end", client, source, deadline, is_late, has_parts]:

@@ -51,9 +51,9 @@ WITHOUT_REFERENCE = {
     "no 1, yes 2, no 1": ACCEPTED,
     "no 1, yes 2, no 1 other": ACCEPTED,
     "no 1, yes 2, no 1 gap": ACCEPTED,
-    "no 1, yes 2, no 3 97": ACCEPTED,
-    "no 1, yes 2, no 3 43": ACCEPTED,
-    "no 1, yes 2, no 3 97 gap": ACCEPTED,
+    "no 1, yes 2, no 3 97": REJECTED,
+    "no 1, yes 2, no 3 43": REJECTED,
+    "no 1, yes 2, no 3 97 gap": REJECTED,
     "no 1, yes 2, no 3": REJECTED,
     "no 1, yes 2, no 3 other": REJECTED,
     # The original of the last message has never arrived.
@@ -62,8 +62,7 @@ WITHOUT_REFERENCE = {
     "yes 1, no 2 97": REJECTED,
     "no 1, yes 2, no 3 gap": REJECTED,
     "no 2, yes 1 97": TOLD,
-    # The sender's clocks may differ, and only a mark says that a message is old.
-    "no 2, yes 1": ACCEPTED,
+    "no 2, yes 1": TOLD,
     "yes 1 old, no 2 old, yes 1": REJECTED,
     "yes 1 old, no 2 old, yes 3 97": REJECTED,
     "yes 1 old, no 2 old, yes 3 97 other": REJECTED,
@@ -204,7 +203,7 @@ async def test_the_latest_response_stays_in_force(tmp_path: Path, kind: str, exp
 
 
 async def test_responses_that_wait_for_the_ledger_are_compared_too(tmp_path: Path):
-    expected = {"yes 1, no 2, yes 3 97": REJECTED, "no 1, yes 2, no 3 97": ACCEPTED, "no 2, yes 1 97": TOLD}
+    expected = {"yes 1, no 2, yes 3 97": REJECTED, "no 1, yes 2, no 3 97": REJECTED, "no 2, yes 1 97": TOLD}
     async with open_responder(tmp_path, "AU", len(expected)) as responder:
         await responder.play(*expected, is_hurried=True)
         assert responder.list_faults(expected) == []
@@ -298,6 +297,9 @@ async def test_each_trust_bank_has_its_own_responses(tmp_path: Path):
         await answer(second, "60=20261120-07:00:01|940=3")
         assert await answer(first, "60=20261120-07:00:01|940=3") != "MAGR"
         assert await answer(first, "60=20261120-07:00:03|940=3") == "MAGR"
+        assert not any(one.conflict for one in Desks(scene).queue(BROKER))
+        await answer(first, "60=20261120-07:00:04|940=2")
+        assert [one.conflict.cause for one in Desks(scene).queue(BROKER)] == ["objected"]
 
 
 _STATUS = (
@@ -332,4 +334,8 @@ async def test_only_a_second_rejection_revives_an_objection(tmp_path: Path, name
         acts = await call_operation(desks.node, "get_acts", rights, "C1")
         await call_operation(desks.node, "act", rights, "C1", find_answer(acts))
         await desks.scene.settled()
-        assert [await send(1), await send(2, "97=Y|"), await send(3)] == [False, False, not has_reference]
+        assert [await send(1), await send(1, "97=Y|"), await send(3, "97=Y|")] == [
+            False,
+            False,
+            not has_reference,
+        ]

@@ -29,10 +29,23 @@ NUMBERED = {
     f"{NEW} / {AMENDED},5; T-102,NEW,F2,50,5": True,
     f"{NEW} / T-101,AMEND,F1,many; ,NEW,F2,many": True,
     f"{NEW} / T-101,AMEND,F1,many / {NEW}": True,
+    # The number may be mistyped, missing or used again.
+    f"{NEW} / T-102,NEW,F1,many": True,
+    f"{NEW} / T-102,CANCEL,F1,600": True,
+    f"{NEW} / ,CANCEL,F1,500": True,
+    f"{NEW} / ,AMEND,F1,many": True,
+    f"{NEW} / T-101,NEW,F2,50": True,
+    f"{NEW} / T-101,NEW,F1,500": True,
     # Another trade is meant.
-    f"{NEW} / T-102,NEW,F1,many": False,
-    f"{NEW} / T-102,CANCEL,F1,600": False,
-    f"{NEW} / T-101,NEW,F2,50": False,
+    f"{NEW} / T-102,NEW,F2,many": False,
+    f"{NEW} / T-102,NEW,F9,600": False,
+    f"{NEW} / T-102,CANCEL,F2,600": False,
+    f"{NEW}; T-102,NEW,F1,many": False,
+    f"T-102,NEW,F1,many / {NEW}": False,
+    f"{NEW} / {NEW}; T-102,NEW,F1,many": False,
+    # The rejected trade is repaired.
+    f"{NEW} / T-102,NEW,F1,many / T-102,NEW,F1,50": False,
+    f"{NEW} / T-102,NEW,F1,many / T-102,NEW,F1,50 / T-102,NEW,F1,many": False,
     # The correction comes again.
     f"{NEW} / T-101,AMEND,F1,many / {AMENDED}": False,
     f"{NEW} / T-101,AMEND,F1,many / T-101,AMEND,F1,600": False,
@@ -47,9 +60,11 @@ KEYED = {
     f"{BOOKED} / A-102,AMEND,F2,many": True,
     f"{BOOKED} / A-102,CANCEL,F2,300": True,
     f"{BOOKED} / A-102,NEW,F2,400,Y": True,
-    f"{BOOKED} / A-103,NEW,F2,many": False,
+    f"{BOOKED} / A-103,NEW,F2,many": True,
+    f"{BOOKED} / A-103,NEW,F9,many": False,
+    f"{BOOKED} / A-103,NEW,F2,many / A-103,NEW,F2,50": False,
     f"{BOOKED} / A-102,AMEND,F2,many / A-102,AMEND,F2,300": False,
-    f"{BOOKED} / A-102,AMEND,F2,300 / A-102,AMEND,F2,300; A-103,NEW,F1,many": False,
+    f"{BOOKED} / A-102,AMEND,F2,300 / A-102,AMEND,F2,300; A-103,NEW,F9,many": False,
 }
 
 
@@ -182,10 +197,32 @@ def test_a_rejected_short_row_stops_only_what_may_rebook_its_trade(tmp_path):
     assert found == cases
 
 
-def test_a_cancellation_in_a_file_that_lacks_a_column_holds_its_trade(tmp_path):
+def test_a_change_in_a_file_that_lacks_a_column_holds_its_trade(tmp_path):
     def write_file(key: str, rows: str) -> bytes:
         return write(key, rows) if rows == NEW else table(f"Side,{key},Action,Quantity", f"BUY,{rows}")
 
-    cases = {"T-101,CANCEL,600": True, "T-102,CANCEL,600": False, "T-101,NEW,600": False}
+    cases = dict.fromkeys(("T-101,CANCEL,600", "T-102,CANCEL,600", "T-101,X,600", "T-101,AMEND,500"), True)
+    cases |= {"T-101,NEW,600": False}
     with add(tmp_path, write("Trade ID", NEW)) as link:
         assert {one: is_held(link, "Trade ID", f"{NEW} / {one}", write_file) for one in cases} == cases
+
+
+BLOCK_ROWS = {
+    "NEW,F1,600; NEW,F2,400 / AMEND,F1,many / AMEND,F2,300": True,
+    "NEW,F1,600; NEW,F2,400 / AMEND,F1,many / AMEND,F2,300 / AMEND,F1,500": False,
+    "NEW,F1,600; NEW,F2,400 / AMEND,F1,many / AMEND,F1,500 / AMEND,F1,many": False,
+    "NEW,F1,600; NEW,F2,400 / AMEND,F1,many / AMEND,F1,500 / AMEND,F2,300": False,
+}
+
+
+def write_block(_: str, rows: str) -> bytes:
+    lines = (f"BUY,T-101,A-{one.split(',')[1]},{one}" for one in rows.split("; "))
+    return table("Side,Trade ID,Allocation ID,Action,Fund,Quantity", *lines)
+
+
+def test_only_its_own_row_ends_a_rows_hold(tmp_path):
+    with add(tmp_path, write_block("", "NEW,F1,600; NEW,F2,400"), contract='key = "allocation_id"') as link:
+        assert {one: is_held(link, "", one, write_block) for one in BLOCK_ROWS} == BLOCK_ROWS
+        with link.restart() as fresh:
+            fresh.send(write_block("", "AMEND,F1,500; AMEND,F2,300"))
+            assert fresh.send(write_block("", "NEW,F1,600; NEW,F2,400")) == ["F1=600 F2=400", "F1=500 F2=300"]

@@ -93,6 +93,15 @@ async def test_its_rejection_holds_no_other_order_with_that_execid(tmp_path):
         assert (list_causes(desks), count_instructions(desks)) == ([], 2)
 
 
+@pytest.mark.parametrize(("order", "instructions"), [(BLOCK.order, 0), ("OTHER", 2)])
+async def test_a_rejected_one_holds_its_orders_booking(tmp_path, order: str, instructions: int):
+    async with open_desks(tmp_path) as desks:
+        await desks.send(BROKER, "8", FILL, VOID)
+        await add_security(desks)
+        await book(desks, order)
+        assert count_instructions(desks) == instructions
+
+
 async def test_a_rejected_one_holds_the_booking_once_it_is_sent_again(tmp_path):
     async with open_desks(tmp_path) as desks:
         await desks.send(BROKER, "8", FILL, VOID)

@@ -89,15 +89,14 @@ async def test_the_hold_lasts_until_the_counterparty_consents(scene: Scene, stor
         await agree_original(scene, node)
         await restart(scene, store)
         [item] = day_of(node, BROKER).settlement
-        assert "The broker's correction or cancellation B-2 is waiting" in item.title.en
-        assert "Otherwise that message is rejected, and the trade stays held" in item.step.en
+        assert "The broker has objected to the agreed figures of B-1" in item.title.en
+        assert scene.sp2.rows("SELECT 1 FROM clearance WHERE note ->> 'earlier' = 'B-1'")
         assert (item.acts, amounts(node)) == ("you", [])
         await add_code(scene, node)
         await restart(scene, store)
         assert amounts(node) == []
         await send(scene, scene.sp2, "fix", taken("B-2", "0"))
         assert (amounts(node), node.alarms()) == (NEW, {})
-        assert node.rows("SELECT 1 FROM setting WHERE name LIKE 'delayed correction/%'") == []
 
 
 @pytest.mark.parametrize(
@@ -119,9 +118,7 @@ async def test_a_correction_that_expires_goes_on_holding_as_an_objection(scene: 
         assert amounts(scene.sp1) == []
         scene.sp1.clock = lambda: epoch_microseconds() + 3601 * 10**6
         await restart(scene, "kept")
-        await until(
-            lambda: not scene.sp1.rows("SELECT 1 FROM setting WHERE name LIKE 'delayed correction/%'")
-        )
+        await until(lambda: not scene.sp1.rows("SELECT 1 FROM waiting_message"))
         await rest(scene)
         [item] = day_of(scene.sp1, BROKER).settlement
         assert "The broker has objected to the agreed figures of B-1" in item.title.en

@@ -1,6 +1,8 @@
 """The holds for a position, a conflict or a late release, and the answers that end them, clause by clause."""
 
+import json
 from dataclasses import replace
+from datetime import date
 from decimal import Decimal
 
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
@@ -30,7 +32,6 @@ from node.core.store import instruction_table
 from node.core.store.position_key import name_position
 from node.core.store.set_aside import list_failed
 from node.core.store.store import save_setting
-from node.pipeline.history.delayed_corrections import DelayedCorrection
 from node.pipeline.settlement.advance_answers import read_stated_trade, write_marks
 from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
 from node.pipeline.settlement.checks import BasisReader
@@ -49,6 +50,7 @@ from node.pipeline.settlement.manual_funds import list_manual_funds, record_manu
 from node.pipeline.settlement.rebookings import RebookingFinder
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import start_request
+from node.pipeline.trade_notes.earlier_holds import convert_earlier_holds
 
 
 def plan_last_trade(case) -> str:
@@ -270,24 +272,29 @@ def test_a_firms_own_message_holds_the_trade_that_it_contradicts(facts, expected
 
 
 @rows(
-    "role, reference, stage, expected",
+    "role, reference, stage, deadline, expected",
     {
-        "a waiting correction": (Role.INVESTOR, "JS", "waits", "correction_waits investor"),
-        "a rejected one": (Role.BROKER, "S", "rejected", "correction_rejected broker"),
-        "one that became a request": (Role.INVESTOR, "JS", "requested", "sent"),
-        "the counterparty's reference": (Role.INVESTOR, "S", "waits", "sent"),
+        "a rejected correction": (Role.BROKER, "S", "rejected", 2**62, ["S"]),
+        "after its deadline": (Role.BROKER, "S", "rejected", 0, []),
+        "one that waits no longer": (Role.INVESTOR, "JS", "waits", 2**62, []),
+        "the counterparty's reference": (Role.INVESTOR, "S", "rejected", 2**62, []),
     },
 )
-def test_a_delayed_correction_holds_its_own_trade(role, reference, stage, expected):
+def test_a_stored_delayed_correction_becomes_an_objection(role, reference, stage, deadline, expected):
     case = given("unplanned")
     trade = {"broker": BROKER, "investor": INVESTOR, "role": role, "references": [reference]}
-    correction = DelayedCorrection(
-        source="1", reference="X", group=("", "", ""), deadline=0, trade_date=None, trade=trade, stage=stage
-    )
-    save_setting(
-        case.store, f"delayed correction/{relationship(BROKER, INVESTOR)}/1", correction.model_dump_json()
-    )
-    assert plan_last_trade(case) == expected
+    stored = {
+        "source": "1",
+        "reference": "X",
+        "group": ("", "", ""),
+        "deadline": deadline,
+        "trade_date": None,
+    }
+    name = f"delayed correction/{relationship(BROKER, INVESTOR)}/1"
+    save_setting(case.store, name, json.dumps(stored | {"trade": trade, "stage": stage}))
+    convert_earlier_holds(case.store, date(2026, 11, 20))
+    notes = case.store.execute("SELECT CAST(body AS TEXT) ->> 'earlier' FROM outbox WHERE kind = 'word'")
+    assert [one for (one,) in notes] == expected
 
 
 @rows(

@@ -33,8 +33,8 @@ CASES = {
     "a cancellation in one file": (["NEW 1 600", "AMEND 3 400; CANCEL 2 400"], [600], LOWER),
     "below a rejected one": (["NEW 1 600", "AMEND 3 many", "AMEND 2 500"], [600], "and was rejected"),
     "the rejected one again": (["NEW 1 600", "AMEND 3 many", "AMEND 2 500", "AMEND 3 400"], [400], "many"),
-    "a booking below a rejected one": (["AMEND 2 500", "NEW 1 600"], [], "and was rejected"),
-    "a change of that booking": (["AMEND 3 400", "NEW 1 600", "AMEND 2 500"], [], "and was rejected"),
+    "a correction ahead of its trade": (["AMEND 2 500", "NEW 1 600"], [500], "T-101"),
+    "a change of that booking": (["AMEND 3 400", "NEW 1 600", "AMEND 2 500"], [400], LOWER),
     "that booking with its change": (["AMEND 2 500", "NEW 1 600", "NEW 1 600; AMEND 2 500"], [500], "T-101"),
     "a corrected booking": (["NEW 1 many", "NEW 1 600"], [600], "many"),
     "the rejected version as new": (["AMEND 2 500", "NEW 1 600", "NEW 2 500"], [500], "T-101"),
@@ -60,10 +60,10 @@ def test_a_lower_version_changes_nothing(keyed, files, quantities, cause):
         assert cause in told if cause else not told
 
 
-def test_a_numbered_correction_that_has_overtaken_its_booking_can_be_sent_again(tmp_path):
+def test_a_numbered_correction_that_has_overtaken_its_booking_is_applied_with_it(tmp_path):
     with add(tmp_path, write("Trade Ref", "NEW 1 600"), "--column=version=Version") as link:
-        sent = [link.send(write("Trade Ref", one)) for one in ("AMEND 2 500", "NEW 1 600", "AMEND 2 500")]
-        assert sent == [[], [], ["F1=500"]]
+        sent = [link.send(write("Trade Ref", one)) for one in ("AMEND 2 500", "NEW 1 600")]
+        assert sent == [[], ["F1=600", "F1=500"]]
 
 
 def test_a_lower_version_adds_no_fund_to_the_higher_one_above_it(tmp_path):
