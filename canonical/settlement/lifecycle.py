@@ -109,6 +109,7 @@ _EVENTS: Final[Mapping[Stage, Event]] = MappingProxyType(
     }
 )
 _NOT_FOUND: Final = "NRGN"  # the reason of a rejected cancellation: there is no such instruction
+_KNOWN_REFERENCE: Final = "REFE"  # the reason of a rejected instruction: its reference was received before
 _LIVE: Final = (Event.ACCEPTED, Event.UNMATCHED, Event.MATCHED, Event.PENDING)
 _OVER: Final = (State.SETTLED, State.CANCELLED)
 _UNDELIVERED: Final = (Marker.NAK, Marker.ABORTED)
@@ -316,7 +317,7 @@ class _Replay:
             self.state = next_state(self.state, Event.PART_CONFIRMED)
 
     def _new_statuses(self, answer: CustodianAnswer) -> Iterator[CustodianStatus]:
-        """Yield an answer's statuses, but for those that a duplicate repeats and for the loss of a copy."""
+        """Yield an answer's statuses, but for those that a duplicate repeats, or that concern only a copy."""
         is_duplicate = has_marker(answer, Marker.DUPLICATE)
         is_own = answer.about == self._instruction.reference
         for status in map(unmarked, answer.statuses):
@@ -325,6 +326,8 @@ class _Replay:
             has_arrived = self._has_arrived if is_own else self._has_request_arrived
             marker = marker_of(status)
             is_of_copy = has_arrived if marker == Marker.NAK else answer.about in self._answered
+            # The custodian has answered the instruction before, so the reference that it knows is a copy's.
+            is_repeated |= is_own and answer.about in self._answered and _rejects_reference(status)
             if not is_repeated and not (is_of_copy and marker in _UNDELIVERED):
                 yield status
 
@@ -390,6 +393,10 @@ class _Replay:
         if self.tally.balance <= 0:
             return Event.ALL_REVERSED
         return Event.PART_REVERSED if is_reversal else Event.PART_CONFIRMED
+
+
+def _rejects_reference(status: CustodianStatus) -> bool:
+    return status.stage is Stage.REFUSED and {one.code for one in status.reasons} == {_KNOWN_REFERENCE}
 
 
 def delivered(progress: Progress) -> Progress:

@@ -35,7 +35,7 @@ REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
         "ICAG": ("the agent is wrong", "決済代理人が違います"),
         "ICUS": ("the custodian is wrong", "カストディアンが違います"),
         "IEXE": ("the buyer or seller is wrong", "売買の相手方が違います"),
-        "REFE": ("the reference is wrong", "参照番号が違います"),
+        "REFE": ("the reference is wrong, or was received before", "参照番号が違うか、受信済みです"),
         "CMIS": ("the counterparty has not instructed yet", "相手方の指図がまだありません"),
         "NMAS": ("matching has not begun yet", "照合がまだ始まっていません"),
         "CPCA": ("the counterparty has cancelled its instruction", "相手方が指図を取り消しました"),
