@@ -86,7 +86,7 @@ class MoveSource:
             },
             users={file.stem: settings.user_files[file] for file in list_firm_files(settings, lei)[1]},
             logins=self._list_logins(view),
-            rules=read_rules(running, lei, read_choice(view.connection, lei) or "instruct"),
+            rules=read_rules(running, lei, read_choice(view.connection, lei)),
             provider_bic=running.provider_bic,
             has_securities=inventory.has_securities(view),
             addresses=list_addresses(running, lei),

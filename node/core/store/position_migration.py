@@ -12,9 +12,6 @@ def add_positions(connection: sqlite3.Connection) -> None:
     """Index instructions by position, and add the tables of holds and of the questions that end them."""
     _allow_compression(connection)
     _add_holds(connection)
-    connection.execute(
-        "INSERT OR REPLACE INTO setting VALUES (?, ?)", ("unapproved details", '{"upgraded": ""}')
-    )
     connection.execute("CREATE INDEX outcome_requested ON outcome (trade) WHERE status = 'CREQ'")
     for column in ("position_key", "exposure", "orders"):
         connection.execute(f"ALTER TABLE instruction ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")

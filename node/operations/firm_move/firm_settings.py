@@ -88,7 +88,7 @@ class SettingsImport:
     choice: this node's present one about the firm's unapproved details, if any.
     """
 
-    def __init__(self, settings: NodeSettings, firm: FirmSettings, choice: str | None) -> None:
+    def __init__(self, settings: NodeSettings, firm: FirmSettings, choice: str) -> None:
         assert settings.file is not None, "the settings were loaded from files"
         self._node_file, self._home, self._firm = settings.file, settings.file.parent.resolve(), firm
         clients, users = list_firm_files(settings, firm.lei)
@@ -99,7 +99,7 @@ class SettingsImport:
         self._wanted: dict[Path, bytes] = {}
         self.loaded = [self._plan_client(one) for one in firm.clients.values()]
         self.loaded += (self._plan(self._home / f"people/{one}.toml", firm.users[one]) for one in firm.users)
-        self._rules = read_rules(settings, firm.lei, settings.unapproved_details.get(firm.lei, choice or ""))
+        self._rules = read_rules(settings, firm.lei, settings.unapproved_details.get(firm.lei, choice))
 
     def write(self) -> None:
         """Write the files. Each follows those that it needs, so the node can start after any of them."""

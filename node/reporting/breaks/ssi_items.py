@@ -7,11 +7,9 @@ from datetime import timedelta
 from canonical.encoding import digest
 from canonical.message import Role
 from canonical.result import TradeStatus
-from node.pipeline.inbound.steps.unapproved_details import read_choice
 from node.pipeline.settlement.contradictions import OutdatedInstruction, list_contradicted, select_outdated
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.settlement.ssi_gaps import describe_gap, load_gaps
-from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.ssis.ssi_market import list_uncovered_markets
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
@@ -46,21 +44,6 @@ def list_ssi_items(builder: QueueItemBuilder, only: str = "") -> Iterator[QueueI
                 amount=f"{instruction.net.amount:f}",
                 currency=instruction.net.currency,
             )
-
-
-def list_choice_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
-    """Yield an item until a firm with SSIs on an upgraded node has chosen whether they bind its messages."""
-    connection, lei = builder.view.connection, builder.institution
-    if read_choice(connection, lei) is None and has_ssis(connection, lei):
-        yield builder.without_trade(
-            builder.at,
-            QueueCause.SETTLEMENT,
-            key=build_item_key("unapproved-details", lei),
-            group="settlement-choice",
-            reference=NO_NAME,
-            title=words("choice_unapproved"),
-            step=words("choice_unapproved_step"),
-        )
 
 
 def list_market_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:

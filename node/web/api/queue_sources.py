@@ -15,7 +15,6 @@ from node.reporting.breaks.revision_items import RevisionItems
 from node.reporting.breaks.settlement_items import list_unknown_answer_items
 from node.reporting.breaks.settlement_queue import SettlementQueue
 from node.reporting.breaks.ssi_items import (
-    list_choice_items,
     list_gap_items,
     list_market_items,
 )
@@ -111,7 +110,6 @@ ITEM_SOURCES: Final[tuple[ItemSource, ...]] = (
     _unless_dismissed(list_incomplete_items),
     _unless_dismissed(list_people_items),
     _unless_dismissed(list_guest_change_items),
-    _unless_dismissed(list_choice_items),
     _unless_dismissed(list_market_items),
     _unless_dismissed(list_gap_items),
     _unless_dismissed(list_relationship_items),

@@ -38,14 +38,12 @@ from node.pipeline.ssis.ssi import find_ssis
 from node.pipeline.ssis.ssi_market import find_rival_ssi
 
 _CHOICES: Final = "unapproved details"
-_UPGRADED: Final = "upgraded"  # a key among them: the store is from a release that instructed any details
 _FUNDS_MAX: Final = 20  # with more, the mark holds the whole message
 
 
 def save_choices(connection: sqlite3.Connection, choices: Mapping[str, str]) -> None:
     """Store the firms' choices from the node's settings, for every process that reads messages."""
-    kept = {name: one for name, one in _load_choices(connection).items() if name == _UPGRADED}
-    save_setting(connection, _CHOICES, json.dumps({**choices, **kept}))
+    save_setting(connection, _CHOICES, json.dumps(dict(choices)))
 
 
 def save_choice(connection: sqlite3.Connection, lei: str, choice: str) -> None:
@@ -53,12 +51,11 @@ def save_choice(connection: sqlite3.Connection, lei: str, choice: str) -> None:
     save_setting(connection, _CHOICES, json.dumps({**_load_choices(connection), lei: choice}))
 
 
-def read_choice(connection: sqlite3.Connection, lei: str) -> str | None:
-    """Return "hold" or "instruct"; None while a firm of an upgraded node has not chosen."""
+def read_choice(connection: sqlite3.Connection, lei: str) -> str:
+    """Return "hold" or "instruct"."""
     if is_guest_id(lei):  # nobody can approve a guest's details for one trade: see settlement.guest_details
         return "instruct"
-    choices = _load_choices(connection)
-    return choices.get(lei, None if _UPGRADED in choices else "hold")
+    return _load_choices(connection).get(lei, "hold")
 
 
 def _load_choices(connection: sqlite3.Connection) -> dict[str, str]:

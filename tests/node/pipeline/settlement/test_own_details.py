@@ -19,8 +19,9 @@ from ssi_proposals import SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.trade import SettlementSide
-from node.core.store.store import STORE_FILE
-from node.pipeline.inbound.steps.unapproved_details import save_choices
+from node.core.store.file import open_store
+from node.core.store.store import STORE_FILE, save_setting
+from node.pipeline.inbound.steps.unapproved_details import read_choice, save_choices
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -194,3 +195,12 @@ async def test_an_instruction_of_an_earlier_release_is_not_cancelled(scene: Scen
         await scene.settled()
         assert list_sent_to(scene.sp2, "custodian", r":23G:(\w+)") == []
         assert [one.reference for one in settled(scene.sp2)] == [held.reference]
+
+
+def test_a_firm_that_has_not_chosen_holds_on_an_upgraded_store_too(tmp_path):
+    """Releases 0.6.0 to 0.10.0 noted the upgrade there, and instructed until the firm had chosen."""
+    with closing(open_store(tmp_path / "store")) as store:
+        save_setting(store, "unapproved details", '{"upgraded": ""}')
+        assert read_choice(store, INVESTOR) == "hold"
+        save_choices(store, {BROKER: "instruct"})
+        assert [read_choice(store, one) for one in (INVESTOR, BROKER)] == ["hold", "instruct"]
