@@ -74,6 +74,7 @@ from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.suspension import iter_causes, list_outdated_nodes
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
+from node.pipeline.settlement.silent_custodians import reads_statuses
 from node.pipeline.terms.counterparty_codes import describe_shadowed_firms
 from node.reporting.inspection.market_notices import (
     Departures,
@@ -458,10 +459,17 @@ def _client(settings: ClientSettings, network: Network, node: NodeSettings) -> I
         )
         folder = node.file.parent if node.file else Path()
         yield from (_warning(subject, text) for text in describe_old_drafts(client, folder))
+        given = settings.model_fields_set
         if settings.affirmations is None and client.may_affirm:
             text = (
                 "its affirmations accept another price, quantity, split or date than the firm's own. Set"
                 ' affirmations = "automatic" to hold such trades, or "deliberate" if it compares first'
+            )
+            yield _warning(subject, text)
+        if settings.instructions and "confirms_cancellations" not in given and not reads_statuses(client):
+            text = (
+                "it reads no status, so a replacement waits until a user records the cancellation. Set"
+                " confirms_cancellations = false if the bank confirms none, or true if it does so otherwise"
             )
             yield _warning(subject, text)
 

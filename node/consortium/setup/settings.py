@@ -155,9 +155,8 @@ class ClientSettings(SettingsModel):
     custodian settles by face amount, and which in units. price_units: the units of prices in copies.
     extension_tags: the FIX tags that may go beyond the plain version; None for all.
     bic: such a custodian's, the receiver of its instructions. profiles: its own settlement profiles.
-    confirms_cancellations: if false, a delivered cancellation counts as confirmed; by default, whether it has
-    a mapping for status messages or reports by statement. statements_only: such a custodian sends no single
-    confirmations, so its MT536 settles instructions.
+    confirms_cancellations: if false, a delivered cancellation counts as confirmed. statements_only: such a
+    custodian sends no single confirmations, so its MT536 settles instructions.
     ask_about_further_trades: hold every further trade in a position.
     cut_offs: by ISIN prefix, the times by which it needs instructions; a held instruction is due then.
     missing_after_seconds: until a trade's missing messages are reported. unknown_code_wait_seconds: until an
@@ -198,7 +197,7 @@ class ClientSettings(SettingsModel):
     bic: Bic | None = None
     securities: SecurityList = SecurityList()
     profiles: tuple[SettlementProfile, ...] = ()
-    confirms_cancellations: bool | None = None
+    confirms_cancellations: Annotated[bool, Field(exclude_if=bool)] = True
     statements_only: bool = False
     ask_about_further_trades: bool = False
     cut_offs: CutOffs = {}

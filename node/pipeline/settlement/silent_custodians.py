@@ -67,16 +67,13 @@ def confirm_delivered(connection: sqlite3.Connection, deliveries: DeliveryRouter
 def _list_silent(deliveries: DeliveryRouter, firms: Iterable[str]) -> list[str]:
     """List the firms' custodians that never answer. Any other may still deny a cancellation."""
     custodians = (one for lei in firms for one in deliveries.list_custodians(lei))
-    return [one.name for one in custodians if not _confirms_cancellations(one)]
+    return [one.name for one in custodians if not one.settings.confirms_cancellations]
 
 
-def _confirms_cancellations(custodian: Client) -> bool:
-    """Return what a custodian's file says, or else whether it reads a status message or statement."""
-    if (stated := custodian.settings.confirms_cancellations) is not None:
-        return stated
-    if custodian.settings.statements_only:
-        return True
-    return any(one.custodian and not native.startswith(_SETTLED) for native, one in custodian.reads.items())
+def reads_statuses(custodian: Client) -> bool:
+    """Return whether a custodian's file reads a status message or statement."""
+    is_read = (one.custodian and not native.startswith(_SETTLED) for native, one in custodian.reads.items())
+    return custodian.settings.statements_only or any(is_read)
 
 
 def reads_confirmations(custodian: ClientSettings) -> bool:

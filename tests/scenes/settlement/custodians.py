@@ -14,7 +14,8 @@ def custodian_settings(standard: str, reads: Mapping[str, str], **changes: str) 
     settings = client(
         standard, reads=reads, copies={}, drop_copy="agreed", instructions=INSTRUCTIONS[standard]
     )
-    return settings.model_copy(update={"name": "custodian", **changes})
+    confirms = not {"MT548", "sese.024", "sese.027"}.isdisjoint(one[:8] for one in reads)
+    return settings.model_copy(update={"name": "custodian", "confirms_cancellations": confirms, **changes})
 
 
 def custodian_of(standard: str, reads: Mapping[str, str]) -> Client:

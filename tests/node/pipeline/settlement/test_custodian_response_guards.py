@@ -359,9 +359,9 @@ def test_a_delivery_confirms_a_cancellation_only_at_a_silent_custodian(facts, ex
 @rows(
     "settings, is_silent",
     {
-        "its file reads no status": ({"reads": {"MT545": "MT545"}}, True),
+        "its file reads no status": ({"reads": {"MT545": "MT545"}}, False),
+        "the firm has said so": ({"reads": {"MT545": "MT545"}, "confirms_cancellations": False}, True),
         "it reads both": ({"reads": {"MT545": "MT545", "MT548": "MT548"}}, False),
-        "it confirms by telephone": ({"reads": {}, "confirms_cancellations": True}, False),
         "it reports by statement": ({"reads": {}, "statements_only": True}, False),
     },
 )
