@@ -17,7 +17,7 @@ class Acceptance(Term):
     """The way in which a firm has accepted the counterparty's figures."""
 
     AUTOMATIC = "automatic"  # its system may affirm without comparing
-    UNDECLARED = "undeclared"  # its link has made no choice, or its node runs an earlier release
+    UNDECLARED = "undeclared"  # up to release 0.10.0, its link had made no choice
     DELIBERATE = "deliberate"  # its system affirms other figures only if it means to accept them
     STAFF = "staff"  # a user has seen both sides' figures
 

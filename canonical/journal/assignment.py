@@ -40,7 +40,7 @@ class Assignment:
     def __init__(self, deal: Deal, role: Role, rules: Rules) -> None:
         self.role, self.lines = role, deal.lines[role]
         self.backing = dict[tuple[str, str], list[StatedLine]]()
-        self._compared = rules.compare
+        self._compared, self.compares_amounts = rules.compare, rules.compare.fund.net.compares
         self._overruled = _find_overruled(deal.trades.values()) if role is Role.INVESTOR else {}
         self._owned = defaultdict[tuple[str, str], list[StatedLine]](list)
         self._free = defaultdict[tuple[str, Decimal], list[StatedLine]](list)

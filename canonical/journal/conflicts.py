@@ -16,7 +16,13 @@ from typing import Final, NamedTuple, TypeAlias
 from canonical.base import Term
 from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
-from canonical.journal.consents import find_overruling, gives_up_break, is_repeated, outlasts_rebooking
+from canonical.journal.consents import (
+    find_departure,
+    find_overruling,
+    gives_up_break,
+    is_repeated,
+    outlasts_rebooking,
+)
 from canonical.journal.deal import Deal, StatedLine, Trade, replay_deal
 from canonical.journal.entry import AgreedLine, Entry, Line, Subject
 from canonical.journal.objections import Objection, ObjectionCheck
@@ -225,9 +231,21 @@ class _TradeCheck:
                 yield from self._check_backed(fund, backing[-1])
                 continue
             found = list(self._check_unbacked(fund))
-            yield from found
             further = (*self._check_revived(fund), *self._check_raised(fund))
-            yield from (one for one in further if not _is_implied(one, found))
+            found += [one for one in further if not _is_implied(one, found)]
+            yield from found
+            agreed_lines = [one for one in self._list_stated(fund) if one.was_agreed]
+            departed = self._check_departed(fund, agreed_lines, Cause.OTHER_FIGURES)
+            yield from (one for one in departed if not _is_implied(one, found))
+
+    def _check_departed(self, fund: TradeFund, own: Sequence[StatedLine], cause: Cause) -> Iterator[Conflict]:
+        """Yield the line in force from which a system's affirmation or consent has departed."""
+        if self._is_investor and own and (by := find_departure(self._lines, fund, own)):
+            found = self._describe(fund, own[-1], cause, Effect.HOLD)
+            yield found._replace(position=max(found.position, by.revision.position))
+
+    def _list_stated(self, fund: TradeFund) -> list[StatedLine]:
+        return self._list_meant(fund, self._by_fund.get(fund.key[1], ()))
 
     def _check_unbacked(self, fund: TradeFund) -> Iterator[Conflict]:
         """Yield the lines that speak against a fund whose figures the firm does not state."""
@@ -244,7 +262,7 @@ class _TradeCheck:
         """Yield a fund that an affirmation has raised or added, if the firm has stated the trade."""
         if not self._is_investor:
             return
-        same = self._list_meant(fund, self._by_fund.get(fund.key[1], ()))
+        same = self._list_stated(fund)
         raised = find_raise(self._lines, fund, same)
         if raised is None:
             return
@@ -317,8 +335,11 @@ class _TradeCheck:
             return
         # A line that is only a part of the fund, or its total in several trades, has no comparable amount.
         is_whole = own.line.quantity == fund.agreed.line.quantity
-        if is_whole and not self._lines.has_amount(own.line, fund) and self._is_last_word(fund, own):
-            yield self._describe(fund, own, Cause.OTHER_AMOUNT, Effect.HOLD)
+        if is_whole and not self._lines.has_amount(own.line, fund):
+            if self._is_last_word(fund, own):
+                yield self._describe(fund, own, Cause.OTHER_AMOUNT, Effect.HOLD)
+            else:
+                yield from self._check_departed(fund, [own], Cause.OTHER_AMOUNT)
 
         # A message that the record names supplies the account itself.
         if own.line.account is None or own.entry.source in self._revision.sources:
@@ -331,7 +352,7 @@ class _TradeCheck:
             yield self._describe(fund._replace(agreed=agreed), own, Cause.OTHER_ACCOUNT, Effect.HOLD)
 
     def _is_last_word(self, fund: TradeFund, own: StatedLine) -> bool:
-        """Return whether a line's amount prevails over the affirmation, which may accept other charges."""
+        """Return whether a line's amount prevails even over a decision to accept other charges."""
         history = self._history[own.line.fund]
         # The trade has had this amount since, so the present one has had the firm's consent.
         start = self._trade.list_since(own.entry.position)[0].position

@@ -1,16 +1,50 @@
 """Decide which of the investor's lines outlast an affirmation that follows a change or a cancellation.
 
-Affirming the broker's change of an agreed trade is consent, so the lines with the former figures usually end.
+A decision to accept the broker's figures is consent. The affirmation of a system that does not compare is
+none: it supplies only the figures that its firm has not stated.
 """
 
-from collections.abc import Sequence
-from itertools import pairwise
+from collections.abc import Callable, Sequence
+from itertools import pairwise, takewhile
+from operator import attrgetter
 
 from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import Assignment, TradeFund
 from canonical.journal.deal import Deal, StatedLine, Trade
-from canonical.journal.entry import Entry, Revision
+from canonical.journal.entry import Entry, Line, Revision, add_lines
 from canonical.message import Role
+
+
+def find_departure(lines: Assignment, fund: TradeFund, stated: Sequence[StatedLine]) -> TradeFund | None:
+    """Find the last revision in which a system has given a fund a figure that its firm does not state.
+
+    stated: the firm's lines in force for the fund, of this trade or of the cancelled one that it rebooks.
+    Each figure is followed by itself: whoever accepts a new price has decided nothing about the quantity.
+    """
+    own, agreed = (stated[-1].line, add_lines([one.line for one in stated])), fund.agreed.line
+    differs = {
+        "quantity": not any(lines.has_quantity(one.quantity, agreed.quantity) for one in own),
+        # Equal amounts settle alike, whichever price was derived from them.
+        "price": not any(one.net == agreed.net or lines.has_price(one, fund) for one in own),
+        "settlement_date": own[0].settlement_date != agreed.settlement_date,
+        "net": lines.compares_amounts and not any(lines.has_amount(one, fund) for one in own),
+    }
+    history = [
+        TradeFund(fund.trade, revision, one)
+        for trade in dict.fromkeys((stated[-1].trade or fund.trade, fund.trade))
+        for revision in trade.revisions
+        for one in revision.funds
+        if one.line.fund == agreed.fund
+    ]
+    origins = (_find_origin(history, attrgetter(name)) for name, is_other in differs.items() if is_other)
+    undecided = (one for one in origins if one.agreed.acceptance is Acceptance.AUTOMATIC)
+    return max(undecided, key=lambda one: one.revision.position, default=None)
+
+
+def _find_origin(history: Sequence[TradeFund], read: Callable[[Line], object]) -> TradeFund:
+    """Find the revision since which a fund has had its present value of a figure."""
+    present = read(history[-1].agreed.line)
+    return [*takewhile(lambda one: read(one.agreed.line) == present, reversed(history))][-1]
 
 
 def find_overruling(

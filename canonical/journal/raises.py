@@ -1,7 +1,6 @@
 """Find the affirmation that has raised a fund above what its firm has stated, or has added the fund.
 
-A system that does not compare also affirms 8,000 shares for 800. Other prices, dates, charges and lower
-quantities stay consent, because a broker corrects those without a new allocation.
+A system that does not compare also affirms 8,000 shares for 800.
 """
 
 from collections import defaultdict

@@ -460,10 +460,10 @@ def _client(settings: ClientSettings, network: Network, node: NodeSettings) -> I
         folder = node.file.parent if node.file else Path()
         yield from (_warning(subject, text) for text in describe_old_drafts(client, folder))
         given = settings.model_fields_set
-        if settings.affirmations is None and client.may_affirm:
+        if "affirmations" not in given and client.may_affirm:
             text = (
-                "its affirmations accept another price, quantity, split or date than the firm's own. Set"
-                ' affirmations = "automatic" to hold such trades, or "deliberate" if it compares first'
+                "a trade is held if it affirms other figures than the firm's own. Set"
+                ' affirmations = "automatic" to confirm that, or "deliberate" if it compares first'
             )
             yield _warning(subject, text)
         if settings.instructions and "confirms_cancellations" not in given and not reads_statuses(client):

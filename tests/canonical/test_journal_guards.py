@@ -259,7 +259,7 @@ def test_the_effect_of_an_affirmation_of_other_figures(text, expected):
 
 
 @deals(
-    other_charges_are_affirmed=("J net=60600; S; affirm S", ""),
+    other_charges_are_affirmed=("J net=60600; S; affirm S deliberate", ""),
     other_charges_are_matched=("S; match S; J net=60600; match S J", ""),
     no_amount_is_agreed=("J; match J; S", ""),
     they_come_between_affirmation_and_agreement=("S; N; J net=60600; affirm S at=2", "other_amount J"),
@@ -298,7 +298,7 @@ ASKED = f"{ALLOCATED}; J2 A:500 replaces=J request"
 
 
 @deals(
-    an_amended_price=(f"{ALLOCATED}; {REPRICED}; affirm S2", ""),
+    an_amended_price=(f"{ALLOCATED}; {REPRICED}; affirm S2 deliberate", ""),
     an_amended_side=(f"{ALLOCATED}; S2 sell replaces=S request; affirm S2", OTHER),
     a_user_affirms_it=(f"{ALLOCATED}; S2 sell replaces=S request; affirm S2 staff", ""),
     the_firm_consents_to_it=(f"{ALLOCATED}; S2 sell replaces=S request; consent S2", ""),
@@ -318,21 +318,24 @@ ASKED = f"{ALLOCATED}; J2 A:500 replaces=J request"
         f"{MATCHED}; {REPRICED}; J2 replaces=J request; affirm S2",
         "other_figures J2",
     ),
-    it_came_before_the_amendment=(f"{MATCHED}; J2 replaces=J stands; {REPRICED}; affirm S2", ""),
+    it_came_before_the_amendment=(f"{MATCHED}; J2 replaces=J stands; {REPRICED}; affirm S2 deliberate", ""),
     it_came_between_two_amendments=(
-        f"{ALLOCATED}; {REPRICED}; affirm S2; J2 replaces=J request; S3 price=120 replaces=S2; affirm S3",
+        f"{ALLOCATED}; {REPRICED}; affirm S2 deliberate; J2 replaces=J request;"
+        f" S3 price=120 replaces=S2; affirm S3 deliberate",
         "",
     ),
-    a_first_allocation_is_crossed=(f"{AFFIRMED}; {REPRICED}; J; affirm S2", ""),
+    a_first_allocation_is_crossed=(f"{AFFIRMED}; {REPRICED}; J; affirm S2 deliberate", ""),
     the_request_was_taken_back=(f"{ASKED}; cancel J2 stands; {REDUCED}; affirm S2", OTHER),
     it_was_not_taken_back=(
-        f"{ALLOCATED}; J2 A:500 request; {REDUCED}; affirm S2; S3 A:400 replaces=S2; affirm S3",
+        f"{ALLOCATED}; J2 A:500 request; {REDUCED}; affirm S2 deliberate; S3 A:400 replaces=S2;"
+        f" affirm S3 deliberate",
         "",
     ),
-    another_request_was=(f"{ASKED}; cancel J2 stands; {REPRICED}; affirm S2", ""),
+    another_request_was=(f"{ASKED}; cancel J2 stands; {REPRICED}; affirm S2 deliberate", ""),
     it_was_corrected_back=(f"{ASKED}; J3 replaces=J2 request; {REDUCED}; affirm S2", "other_figures J3"),
     it_was_taken_back_before_another_revision=(
-        f"{ASKED}; cancel J2 stands; S3 replaces=S; match S3; S2 A:500 replaces=S3 request; affirm S2",
+        f"{ASKED}; cancel J2 stands; S3 replaces=S; match S3; S2 A:500 replaces=S3 request;"
+        f" affirm S2 deliberate",
         "",
     ),
     a_later_revision_leaves_the_fund=(

@@ -101,7 +101,7 @@ def test_a_withdrawn_line_speaks_against_its_fund(text, expected):
         f"{MATCHED}; {REPRICED}; consent S2; cancel J request; end; S3 price=110; affirm S3 T2",
         "cancelled J T2",
     ),
-    a_rebooked_price=(f"{ALLOCATED}; end; S2 price=110; affirm S2 T2", ""),
+    a_rebooked_price=(f"{ALLOCATED}; end; S2 price=110; affirm S2 T2 deliberate", ""),
     a_rebooked_side=(f"{ALLOCATED}; end; S2 sell; affirm S2 T2", f"{OTHER} T2"),
     a_user_affirms_that_side=(f"{ALLOCATED}; end; S2 sell; affirm S2 T2 staff", ""),
     nobody_affirms_it=(f"{ALLOCATED}; end; S2 sell; match S2 T2", ""),

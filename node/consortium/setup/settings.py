@@ -163,8 +163,8 @@ class ClientSettings(SettingsModel):
     unknown fund or security is rejected. backup: the fallback when the institution's other SP is down. From
     its first message here, it also gets answers and copies for what it sent elsewhere on that business day.
     counterparties: the LEI or BIC for each code by which this client names a counterparty.
-    affirmations: whether affirming another price, quantity, split or date than the firm's own holds the trade
-    ("automatic") or accepts them ("deliberate"). Without it they are accepted, and the work queue says so.
+    affirmations: whether affirming or consenting to other figures than the firm's own holds the trade
+    ("automatic") or accepts them ("deliberate").
     dialect: its own codes and statuses in answers and copies. reading: what its standard messages mean.
     blotter: its files are the firm's books, which are compared with its trades and never booked.
     further_firms: a custodian settles for these too, through the same link. safekeeping_accounts: the firm's
@@ -185,8 +185,8 @@ class ClientSettings(SettingsModel):
     missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
     unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] | None = None
     affirmations: Annotated[
-        Literal["automatic", "deliberate"] | None, Field(exclude_if=lambda one: one is None)
-    ] = None
+        Literal["automatic", "deliberate"], Field(exclude_if=lambda one: one == "automatic")
+    ] = "automatic"
     backup: bool = False
     drop_copy: bool | Literal["agreed"] = False
     funds: _Accounts = ()

@@ -147,11 +147,13 @@ class _RowBuilder:
     def _bring_allocations(
         self, event: TradeEvent, before: AgreedTrade, former: str, deal: str
     ) -> TradeEvent:
-        """Keep the investor's lines with a trade that a bare affirmation has moved to another security."""
-        new = event.revision
-        if new is None or new.subject.security == name_security(before.terms):
+        """Keep the investor's lines with a trade that a bare affirmation has moved to another deal."""
+        if (new := event.revision) is None:
             return event
-        if not new.is_affirmed_by_system(since=before.position):
+        # A deliberate link may accept another trade date, but no link another security.
+        is_automatic = any(one.acceptance is Acceptance.AUTOMATIC for one in new.funds)
+        is_other = new.subject.security != name_security(before.terms)
+        if not is_automatic and not (is_other and new.is_affirmed_by_system(since=before.position)):
             return event
         lines = replay_deal(journal_table.list_entries(self._connection, former)).lines[Role.INVESTOR]
         own = (one for one in lines if one.trade and one.trade.id == event.trade and one.ended_by is None)

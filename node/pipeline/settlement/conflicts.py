@@ -7,10 +7,10 @@ Figures that no trade has do not contradict a trade of another order, or one wit
 reference, fund or price. A conflict does not end if the broker only confirms the open allocation as a further
 trade. A refused request neither begins nor ends a hold, except that it takes a rejected change's place.
 
-No affirmation agrees a new trade at figures that its firm has replaced. Affirming the broker's amendment or
-rebooking is consent, except to another side, an amended security, or a change that the firm has asked for and
-taken back. Under `affirmations = "automatic"`, a consent does not override the firm's own pending request,
-raise a fund above the firm's own figures, or add a fund to them.
+No affirmation agrees a new trade at figures that its firm has replaced. A deliberate affirmation of the
+broker's amendment or rebooking is consent, except to another side, an amended security, or a change that the
+firm has asked for and taken back. An automatic link's affirmation or consent overrides none of its firm's
+figures, nor its pending request.
 """
 
 import sqlite3

@@ -130,6 +130,8 @@ def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, A
     settings = {"name": firm.client, "institution": firm.lei, "backup": firm.is_backup, "format": firm.format}
     if mappings := _MAPPINGS.get(firm.format, firm.format):
         settings["mappings"] = mappings
+    if firm.lei != BROKER.lei:  # the scripted asset managers accept only what their stories intend
+        settings["affirmations"] = "deliberate"
     return {**settings, **_MESSAGES.get(firm.client, {}), "link": _build_link(firm, provider)}
 
 

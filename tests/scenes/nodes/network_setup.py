@@ -201,7 +201,10 @@ def client(name: str, **changes: Any) -> ClientSettings:
     known["rival"] = {**known["investor"], "institution": RIVAL}
     folders = {f"{part}_folder": Path(f"/unused/{name}/{part}") for part in ("in", "out", "error", "archive")}
     link = {"kind": "folder", "pattern": "*", "extension": "txt", **folders}
-    return ClientSettings.model_validate({"name": name, "link": link, **known[name], **changes})
+    own = {"name": name, "link": link, **known[name], **changes}
+    if own["institution"] != BROKER and not own.get("drop_copy"):  # it accepts only what its test intends
+        own.setdefault("affirmations", "deliberate")
+    return ClientSettings.model_validate(own)
 
 
 def opener(network: Network) -> OpenBlock:

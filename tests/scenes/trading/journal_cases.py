@@ -72,7 +72,12 @@ SOUND = {
         cancel("manager", "J"),
         affirm(how="staff"),
     ],
-    "a rebooked price is affirmed": [allocate(), *affirmed(), *BUST, *affirmed("S2", price="1100")],
+    "a rebooked price is affirmed": [
+        allocate(),
+        *affirmed(),
+        *BUST,
+        *affirmed("S2", how="deliberate", price="1100"),
+    ],
     "a user affirms a rebooked side": [
         allocate(),
         *affirmed(),
@@ -83,7 +88,7 @@ SOUND = {
     "another request is taken back": [
         *ASKED,
         cancel("manager", "J2"),
-        *affirmed("S2", price="1100", replaces="S"),
+        *affirmed("S2", how="deliberate", price="1100", replaces="S"),
     ],
     "a user affirms what was taken back": [
         *ASKED,
@@ -97,7 +102,32 @@ SOUND = {
     ],
     "a higher quantity has explicit consent": [*AGREED, TENFOLD, answer("manager", "S2")],
     "its block is accepted deliberately": [*AGREED, TENFOLD, accept_block("S2", "deliberate")],
-    "a system consents to a new price": [*AGREED, REPRICED[0], consent("manager", "S2", "automatic")],
+    "a system consents to a price that it restates": [
+        *AGREED,
+        REPRICED[0],
+        consent("manager", "S2", "automatic"),
+        figures("J2", price="1100", replaces="J"),
+    ],
+    "a system affirms charges that it has not stated": [
+        allocate(),
+        *affirmed(),
+        *affirmed("S2", FREE_A, replaces="S"),
+    ],
+    "a system affirms charges after a decided price": [
+        allocate(),
+        *affirmed(),
+        *affirmed("S2", how="staff", price="1100", replaces="S"),
+        *affirmed("S3", FREE_A, price="1100", replaces="S2"),
+    ],
+    "a system affirms a rebooking at a decided price": [
+        allocate(),
+        *affirmed(),
+        *affirmed("S1", how="staff", price="1100", replaces="S"),
+        cancel("broker", "S1"),
+        answer("manager", "XS1"),
+        *affirmed("S2", FREE_A, price="1100"),
+    ],
+    "a system affirms a yen more": [figures("J", YEN_MORE), *affirmed()],
     "the next order is cancelled": [
         *singly(**NONE),
         allocate(funds=["A 70"], quantity="70", price="990", **NONE),
@@ -106,18 +136,18 @@ SOUND = {
     "a smaller order is bust": [fill(quantity="300"), cancel("broker", "E"), *affirmed(**NONE)],
     "only affirmed": affirmed(),
     "allocated and affirmed": [allocate(), *affirmed()],
-    "other charges are affirmed": [figures("J", FREE_A), *affirmed()],
+    "other charges are affirmed": [figures("J", FREE_A), *affirmed(how="deliberate")],
     "a rounded price is affirmed": [allocate(price="1000.004"), *affirmed()],
     "charges were corrected before the confirmation": [
         figures("J", YEN_MORE),
         figures("J2", FREE_A, replaces="J"),
-        *affirmed(),
+        *affirmed(how="deliberate"),
     ],
     "a replacement changes no figure": [
         figures("J", FREE_A),
         report("S"),
         figures("J2", FREE_A, replaces="J"),
-        affirm(),
+        affirm(how="deliberate"),
     ],
     "a user accepts a corrected price": [
         *CROSSED,
@@ -158,11 +188,15 @@ SOUND = {
         report("S2", ["A 600", "C 400"], replaces="S"),
         answer("manager", "S2"),
     ],
-    "an amended price is affirmed": [allocate(), *affirmed(), *affirmed("S2", price="1100", replaces="S")],
+    "an amended price is affirmed": [
+        allocate(),
+        *affirmed(),
+        *affirmed("S2", how="deliberate", price="1100", replaces="S"),
+    ],
     "an amended trade date is affirmed": [
         allocate(),
         *affirmed(),
-        *affirmed("S2", trade_date="2026-11-19", replaces="S"),
+        *affirmed("S2", how="deliberate", trade_date="2026-11-19", replaces="S"),
     ],
     "a user affirms an amended side": [
         allocate(),
@@ -370,6 +404,27 @@ HELD = {
         ],
     },
     "other_figures": {
+        "a system consents to a new price": [*AGREED, REPRICED[0], consent("manager", "S2", "automatic")],
+        "a system affirms a rebooked price": [allocate(), *affirmed(), *BUST, *affirmed("S2", price="1100")],
+        **{
+            f"a system affirms an amendment of {name}": [
+                allocate(),
+                *affirmed(),
+                *affirmed("S2", replaces="S", **other),
+            ]
+            for name, other in {
+                "the price": {"price": "1100"},
+                "the settlement date": {"settlement_date": LATER},
+                "the trade date": {"trade_date": "2026-11-19"},
+                "the quantity": {"funds": HALF, "quantity": "500"},
+            }.items()
+        },
+        "a user accepts only later charges": [
+            allocate(),
+            *affirmed(),
+            *affirmed("S2", price="1100", replaces="S"),
+            *affirmed("S3", FREE_A, how="staff", price="1100", replaces="S2"),
+        ],
         "corrected by a new trade": [
             allocate(funds=HALF, quantity="500", **NONE),
             *singly(**NONE),
@@ -442,6 +497,8 @@ HELD = {
         ],
     },
     "other_amount": {
+        "a system affirms other charges": [figures("J", FREE_A), *affirmed()],
+        "a system affirms amended charges": [*AGREED, *affirmed("S2", FREE_A, replaces="S")],
         "three yen": [*affirmed(), figures("J", ["A 600 commission=603", "B 400"])],
         "a crossed correction": [
             figures("J", YEN_MORE),

@@ -20,11 +20,13 @@ def mark_acceptances(client: Client, submission: Submission) -> Submission:
 
 
 def _mark(client: Client, message: Message) -> Message:
-    declared = Acceptance(client.settings.affirmations or Acceptance.UNDECLARED)
+    declared = (
+        Acceptance.STAFF if isinstance(client, StaffClient) else Acceptance(client.settings.affirmations)
+    )
     # Accepting an amended block, as by a FIX AllocationReportAck, affirms its funds.
     accepts_block = isinstance(message, BlockResponse) and message.agreed
     if accepts_block or (isinstance(message, Affirmation) and message.affirmed):
-        return mark_acceptance(message, Acceptance.STAFF if isinstance(client, StaffClient) else declared)
+        return mark_acceptance(message, declared)
     # An explicit consent is a decision, unless the link is known to give it without one.
     if isinstance(message, ChangeResponse) and message.agreed and declared is Acceptance.AUTOMATIC:
         return mark_acceptance(message, declared)

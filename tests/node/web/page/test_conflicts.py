@@ -28,13 +28,13 @@ __all__ = ["firms"]
 FUNDS, NUMBERS = tuple(f"P{number}" for number in range(80)), itertools.count()
 RIGHT, ASK = "The agreed figures are right", "Ask to cancel this trade"
 ANOTHER, MINE = "This is another trade", "Ask for my figures"
-LINKS = {"automatic": "automatic", "deliberate": "deliberate", "released": None}
+LINKS = {"automatic": "automatic", "deliberate": "deliberate", "released": "undeclared"}  # as by 0.10.0
 SONY = "JP3435000009"
 
 
-def describe_client(name, lei, affirmations=None):
+def describe_client(name, lei, affirmations):
     settings = {"name": name, "institution": lei, "format": "canonical", "link": client("broker").link}
-    return ClientSettings.model_validate(settings | {"affirmations": affirmations})
+    return ClientSettings.model_validate(settings).model_copy(update={"affirmations": affirmations})
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
@@ -43,7 +43,7 @@ async def scene(tmp_path_factory):
     plan = {"securities": [{"isin": one, "kind": "share"} for one in ("JP3633400001", SONY)]}
     for node in found.nodes.values():
         node.network = founded(SERVED, also=FUNDS, plan=plan, agreeing={"own_figures_first": False})
-    for node, lei, links in ((found.sp1, BROKER, {"broker": None}), (found.sp2, INVESTOR, LINKS)):
+    for node, lei, links in ((found.sp1, BROKER, {"broker": "automatic"}), (found.sp2, INVESTOR, LINKS)):
         own = (describe_client(name, lei, how) for name, how in links.items())
         node.clients = (custodian_settings("mt", {"MT548": "MT548"}, institution=lei), *own)
         node.desk = ActionDispatcher(node.settings, node.network)
