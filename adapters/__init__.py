@@ -24,6 +24,7 @@ Shared by formats:
     charsets, windows_jis                          detect and decode character sets
     sections                                       splits a very large file
     xml_file, json_depth                           parse XML and JSON within limits
+    damaged_files                                  what can be parsed of a file with a syntax error
     document_layout, document_tree                 find the messages in a client's own document; its tree for
                                                    the table reader
     control_totals, fix_checksum                   the numbers that a file's totals add up; FIX tag 10

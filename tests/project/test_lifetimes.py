@@ -100,6 +100,7 @@ def saved_settings(code: str, names: dict) -> Iterator[str]:
 def test_each_setting_is_declared_by_the_module_that_names_it():
     migrations = (ROOT / "node/core/store/migrations.py").read_text()
     saved = set(re.findall(r"INTO setting VALUES \('([^']+)'", migrations))
+    saved.add("delayed correction/")  # by release 0.10.0; the upgrade converts them
     for path in (ROOT / "node").rglob("*.py"):
         if "save_setting" in (code := path.read_text()):
             module = import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))

@@ -41,6 +41,7 @@ from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.arrival_progress import save_state, select_unprocessed
 from node.pipeline.inbound.corrected_trades import CorrectedTrades
 from node.pipeline.inbound.doubts.keeper import DoubtDesk
+from node.pipeline.inbound.doubts.partial_messages import PartialMessages
 from node.pipeline.inbound.doubts.rejections import reject_doubt
 from node.pipeline.inbound.failed_messages import (
     NO_ROOM,
@@ -112,6 +113,7 @@ class MessageProcessor:
         self._gathering = PartAssembler(parser, self._record_part)
         self.register = ReferenceRegister(parser, self._gathering)
         self.doubts = DoubtDesk(parser)
+        self._partial = PartialMessages(parser, self._gathering, self.register, self.doubts)
         self._resends = ResendDetector(parser, self._gathering, self.doubts)
         self.gate = WaitingGate(parser, clients, deliveries, self._gathering, self.doubts)
         self._corrected = CorrectedTrades()
@@ -160,7 +162,7 @@ class MessageProcessor:
                 save_state(connection, raw.id, states)
                 self._review(connection, raw, new, self._resends.join_changed, isolate=isolate)
             for raw, _ in read:
-                self._review(connection, raw, unknown[raw.id], self._gathering.review, isolate=isolate)
+                self._review(connection, raw, unknown[raw.id], self._partial.review_parts, isolate=isolate)
             self._end_batch(connection)
 
     def process_slice(
@@ -185,7 +187,7 @@ class MessageProcessor:
                     cursor.states.add(self._screen(connection, raw, number, item))
             if cursor.is_at_end:
                 save_state(connection, raw.id, cursor.states)
-            for step in (self._resends.join_changed, self._gathering.review):
+            for step in (self._resends.join_changed, self._partial.review_parts):
                 self._review(connection, raw, new, step, isolate=isolate)
             self.gate.end_slice(connection, raw.id, is_last=cursor.is_at_end)
             self._end_batch(connection)
@@ -252,7 +254,7 @@ class MessageProcessor:
                         ended |= own
                 if ended or not waiting_messages.list_in_arrival(connection, raw.id):
                     save_state(connection, raw.id, states)
-                    for step in (self._resends.join_changed, self._gathering.review):
+                    for step in (self._resends.join_changed, self._partial.review_parts):
                         self._review(connection, raw, list(ended.items()), step, isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
 
@@ -357,6 +359,7 @@ class MessageProcessor:
                 self.doubts.open(connection, client).take_reply(
                     outlined, arrival=raw.id, repeated=self.register.get_repeated(item.source)
                 )
+                self._partial.take_damaged(connection, client, raw, outlined)
                 return "answered"
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)

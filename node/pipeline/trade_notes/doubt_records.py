@@ -87,7 +87,7 @@ class DoubtRecord(BaseModel, frozen=True):
     @property
     def name(self) -> str:
         """The name of its row."""
-        return f"{_PREFIX}{self.firm}/record/{self.content}"
+        return _name_record(self.firm, self.content)
 
     def list_topics(self) -> set[str]:
         """List the names of the rows that point to it."""
@@ -110,7 +110,7 @@ def has_doubts(connection: sqlite3.Connection, firm: str) -> bool:
 
 def find_doubt(connection: sqlite3.Connection, firm: str, content: str) -> DoubtRecord | None:
     """Return the record of a message, by the digest of its content."""
-    text = read_setting(connection, f"{_PREFIX}{firm}/record/{content}")
+    text = read_setting(connection, _name_record(firm, content))
     return DoubtRecord.model_validate_json(text) if text is not None else None
 
 
@@ -142,7 +142,8 @@ def save_doubt(connection: sqlite3.Connection, record: DoubtRecord) -> bool:
         drop_setting(connection, name)
     for name in after - before:
         save_setting(connection, name, record.name)
-    save_setting(connection, record.name, record.model_dump_json(exclude_defaults=True))
+    text = record.model_dump_json(exclude_defaults=True)
+    save_setting(connection, _name_record(record.firm, record.content), text)
     return True
 
 
@@ -193,3 +194,7 @@ def _name_topic(firm: str, topic: Topic, value: str) -> str:
 
 def _rank(record: DoubtRecord) -> tuple[int, int]:
     return [*DoubtState].index(record.state), len(record.held)
+
+
+def _name_record(firm: str, content: str) -> str:
+    return f"{_PREFIX}{firm}/record/{content}"

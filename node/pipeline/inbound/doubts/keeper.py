@@ -15,7 +15,6 @@ from typing import Final
 from adapters.clock import epoch_microseconds
 from canonical.answer import AnswerStatus
 from canonical.journal.acceptance import Acceptance, read_acceptance
-from canonical.journal.conflicts import Cause
 from canonical.journal.entry import name_security, shorten_source
 from canonical.journal.objections import shorten_digest
 from canonical.journal.stances import (
@@ -26,12 +25,11 @@ from canonical.journal.stances import (
     read_objections,
     read_responses,
 )
-from canonical.message import Message, TrustBankAffirmation
+from canonical.message import TrustBankAffirmation
 from node.consortium.network_state.ledger_time import to_local_time
 from node.core.store import raw_table
 from node.core.store.archive_table import count_entries
 from node.core.store.errors import ArchivedDayError
-from node.core.store.journal_rows import has_objections
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply
 from node.pipeline.clients.fingerprints import CHANGED_AT, CONTENT
@@ -66,8 +64,6 @@ from node.pipeline.inbound.register.holders import WORKING_DAY
 from node.pipeline.inbound.register.register import ReferenceRegister
 from node.pipeline.inbound.steps.execution_reports import ExecutionIntake
 from node.pipeline.inbound.steps.seen_versions import is_below_rejected
-from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
-from node.pipeline.settlement.conflicts import ConflictReader
 from node.pipeline.tables.changed_trades import load_versions
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
 from node.pipeline.tables.keyed_rows import STATED_KEYS
@@ -78,7 +74,6 @@ from node.pipeline.trade_notes.doubt_records import (
     Topic,
     delete_doubts,
     find_doubt,
-    find_objecting,
     has_doubts,
     iter_doubts,
     publish_doubt,
@@ -200,6 +195,18 @@ class DoubtKeeper:
             aimed = ExecutionIntake(self._connection, self._parser, self._client).aim_objections(reply)
             self.take_reply(aimed, arrival=arrival)
 
+    def take_part(self, part: DirectReply) -> None:
+        """Hold the open trade that an incomplete set corrects. part: one of it, as if it were rejected."""
+        stances = tuple(one for one in part.objections if one.kind is StanceKind.CORRECTS)
+        stated = UnappliedTrade(
+            part.source, get_reference(part), f"part {part.source}", stances, kind=StanceKind.CORRECTS
+        )
+        with suppress(ArchivedDayError):
+            held = place_citations(self._connection, self._client, stated).held if self._is_heard else []
+            # An agreed trade has nearly always left, and a replaced one is cited only by a resend.
+            if held := [one for one in held if self._firm.scopes.is_open(one)]:
+                self._hold(self._open(stated, DoubtState.OPEN, [], is_scoped=False), held)
+
     def end_wait(self, source: str) -> None:
         """Note that a message waits no longer. Its doubt goes on if it is raised again in this batch."""
         self._resumed.append(source)
@@ -272,30 +279,10 @@ class DoubtKeeper:
                 one for one in read_responses(ready.submission.messages) if one.kind in ACCEPTANCES
             ):
                 for accepted in place_stance(self._connection, between, stance):
-                    self._hold_amendment(accepted, first)
                     for doubt in islice(self._iter(Topic.SECURITY, accepted.security), _COMPARED_MAX):
                         if found := [*self._firm.scopes.iter_accepted(doubt)]:
                             self._hold(doubt, self._sign(doubt, found))
                             break
-
-    def _hold_amendment(self, accepted: PlacedStance, response: Message) -> None:
-        """Object to an accepted amendment that is not the correction which holds its trade."""
-        connection, parties = self._connection, Parties(*accepted.between[:2])
-        if not has_objections(connection, accepted.deal):
-            return
-        sent = resolve_answered(connection, self._lei, response, accepted.stance.reference).find_latest(
-            response
-        )
-        if not sent or sent[0].replaces is None:
-            return
-        trade, role = outline_messages(self._lei, sent), accepted.between.role
-        found = ConflictReader(self._parser.directory.state).read_deal(connection, parties, accepted.deal)
-        own = (one for one in found if (one.firm, one.cause) == (role, Cause.CHANGE_REJECTED))
-        for content in dict.fromkeys(one.content for one in list_unanswered(connection, parties, own, role)):
-            doubt = find_objecting(connection, self._lei, content)
-            if doubt and is_in_scope(doubt, trade) and not has_same_figures(doubt.trade, trade):
-                stance = accepted.stance._replace(kind=StanceKind.REJECTS)
-                self._hold(doubt, self._sign(doubt, [accepted._replace(stance=stance)]))
 
     def _take_trust_bank(self, ready: ParsedSubmission) -> None:
         """Hold an agreed trade that a trust bank rejects. The matching weighs that for an open one."""
@@ -335,7 +322,7 @@ class DoubtKeeper:
                 first = (
                     arrival if doubt.source == stated.source and not is_spent else self._find_arrival(doubt)
                 )
-                held += self._sign(doubt, self._firm.scopes.iter_meant(doubt, first))
+                held += self._sign(doubt, self._firm.scopes.list_meant(doubt, first))
             self._hold(doubt, held)
             return is_cited
         return False

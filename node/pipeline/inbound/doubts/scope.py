@@ -8,7 +8,7 @@ import re
 import sqlite3
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import product
@@ -98,8 +98,30 @@ class ScopeReader:
         """Drop the deals, because the firm has another message in the outbox."""
         self._deals.clear()
 
-    def iter_meant(self, doubt: DoubtRecord, arrival: int | None) -> Iterator[PlacedStance]:
-        """Yield an objection to each statement that a doubt may change. arrival: its message's."""
+    def is_open(self, placed: PlacedStance) -> bool:
+        """Return whether an own message is in force, and no trade is agreed on it."""
+        named = self._read(placed.between, placed.security, placed.trade_date).named
+        return any(one.funds and not one.is_agreed for one in named.get(placed.stance.reference, ()))
+
+    def list_meant(self, doubt: DoubtRecord, arrival: int | None) -> list[PlacedStance]:
+        """List an objection to each statement that a doubt may change. arrival: its message's."""
+        found, own = [*self._iter_meant(doubt, arrival)], doubt.trade
+        if found or doubt.kind is None or not own.orders:
+            return found
+        # A change may carry its day of sending, or correct the date or security. Its order then ties it.
+        for wider in (replace(own, trade_date=None), replace(own, isin="")):
+            for deal in self._iter_deals(widened := doubt.model_copy(update={"trade": wider})):
+                for one in _select(deal.own, _list_funds(doubt)):
+                    differences = list_differences(Claim(wider), Claim(one.trade))
+                    is_alike = differences.isdisjoint((Term.SIDE, Term.FUNDS, Term.QUANTITY))
+                    is_meant = (
+                        is_alike and has_common_order(own, one.trade) and is_in_scope(widened, one.trade)
+                    )
+                    if one.funds and is_meant and compare_arrivals(one, doubt, arrival) <= 0:
+                        found.append(deal.place(doubt.kind, one, ()))
+        return found
+
+    def _iter_meant(self, doubt: DoubtRecord, arrival: int | None) -> Iterator[PlacedStance]:
         funds = _list_funds(doubt)
         for deal in self._iter_deals(doubt):
             # A new trade under a used reference, or a correction of an order, may move it to other funds.
@@ -180,9 +202,12 @@ class ScopeReader:
         for other, day in product(others, days):
             between = name_parties(self._own, other)
             for isin in [trade.isin] if trade.isin else self._list_ordered(doubt, between):
-                if (other, isin, day) not in self._deals:
-                    self._deals[other, isin, day] = self._load(between, isin, day)
-                yield self._deals[other, isin, day]
+                yield self._read(between, isin, day)
+
+    def _read(self, between: StanceParties, isin: str, day: date) -> DealMessages:
+        if (key := (between.sides[1], isin, day)) not in self._deals:
+            self._deals[key] = self._load(between, isin, day)
+        return self._deals[key]
 
     def _list_ordered(self, doubt: DoubtRecord, between: StanceParties) -> list[str]:
         """List the securities of a change's orders. A new trade may be another line of a basket."""

@@ -159,15 +159,12 @@ def test_cancellations_and_parts_are_read_like_others(tmp_path: Path):
 
 
 def test_types_that_the_node_only_sends_are_not_proposed_as_input(tmp_path: Path):
-    """A system that rejects trades by Q, and answers AE by AR: the node reads neither."""
+    """A system that rejects trades by Q, and answers AE by AR: the node reads only the first."""
     new = (71, "0"), (626, "2"), (857, "0"), (78, "1"), (79, "F1"), (80, "300")
     answers = message("Q", 3, (17, "E1"), (127, "A")), message("AR", 4, (571, "T1"), (939, "0"))
     (tmp_path / "log").write_bytes(b"\n".join([split(2, *new), *answers]))
     found = json.loads(yakujo("fix", "learn", tmp_path / "log", "--json").stdout)
-    assert {(one["field"], *one["values"]) for one in found["refused"]} == {
-        ("message", "Q"),
-        ("message", "AR"),
-    }
+    assert {(one["field"], *one["values"]) for one in found["refused"]} == {("message", "AR")}
     assert tomllib.loads(found["file"])["reads"] == {"J": "J", "AT": "AT", "AU": "AU"}
 
 

@@ -1,5 +1,6 @@
 """A message that is not applied holds the trades that it may mean, at both firms, and no others."""
 
+import re
 import shutil
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -8,7 +9,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from desk_messages import CANCEL, REPLACE, write_acceptance
+from desk_messages import CANCEL, NEW, REPLACE, write_acceptance
 from scenes.ledger.new_codes import declare_fund
 from scenes.messages.mapping_scene import fix_bytes
 from scenes.nodes.desk_scene import BLOCK, HOLIDAYS, Desks, open_desks, write
@@ -24,6 +25,7 @@ from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 FIRST, SECOND = BLOCK.funds
 DEARER = replace(BLOCK, price=BLOCK.price + 77)
+NEXT_DAY = replace(BLOCK, trade_date=date(2026, 11, 24), settlement_date=date(2026, 11, 26))
 ONE_FUND = replace(BLOCK, funds={FIRST: BLOCK.funds[FIRST]})
 
 
@@ -42,6 +44,11 @@ def faulty(reference: str = "BAD", **changes) -> bytes:
 
 def cancel(earlier: str, reference: str = "BAD", **changes) -> bytes:
     return write(INVESTOR, "J", reference, action=CANCEL, earlier=earlier, **changes)
+
+
+def write_fragment(**changes) -> bytes:
+    """Write an allocation's first two funds of four."""
+    return alter(write(INVESTOR, "J", "J2", block=DEARER, **changes), "|78=", "|892=4|893=N|78=")
 
 
 def list_held(desks: Desks) -> list[str]:
@@ -78,6 +85,15 @@ SCOPES: dict[str, tuple[Callable[[], bytes], bool]] = {
         lambda: alter(faulty(action=REPLACE, earlier="J0"), BLOCK.isin, "JP3633400009"),
         True,
     ),
+    "a mistyped cancellation with its day of sending": (lambda: cancel("J0", block=NEXT_DAY), True),
+    "the same without an order number": (lambda: cancel("J0", block=NEXT_DAY, order=""), False),
+    "the same with other quantities": (
+        lambda: cancel("J0", block=replace(NEXT_DAY, funds=dict.fromkeys(BLOCK.funds, 70))),
+        False,
+    ),
+    "a new trade of its order on the next day": (lambda: faulty(block=NEXT_DAY), False),
+    "the first fragment of a correction": (lambda: write_fragment(action=REPLACE, earlier="J"), True),
+    "the first fragment of a new trade": (write_fragment, False),
     "a new trade in a mistyped security": (lambda: alter(faulty(), BLOCK.isin, "JP3633400009"), False),
     "another order": (lambda: faulty(order="OTHER"), False),
     "another trade date": (lambda: faulty(block=replace(DEARER, trade_date=date(2026, 11, 19))), False),
@@ -164,10 +180,8 @@ async def test_a_trade_that_the_firm_only_affirms_is_held_too(
         assert count_instructions(desks) == (0 if held else 4)
 
 
-@pytest.mark.parametrize(("price", "is_held"), [(DEARER.price, False), (DEARER.price + 1, True)])
-async def test_an_affirmed_amendment_ends_only_a_correction_with_its_figures(
-    tmp_path: Path, price, *, is_held
-):
+@pytest.mark.parametrize("price", [DEARER.price, DEARER.price + 1])
+async def test_an_affirmed_amendment_releases_no_trade_whose_correction_was_rejected(tmp_path: Path, price):
     async with open_desks(tmp_path) as desks:
         await desks.state(INVESTOR, "J", "J")
         await desks.state(BROKER, "AS", "C")
@@ -175,7 +189,7 @@ async def test_an_affirmed_amendment_ends_only_a_correction_with_its_figures(
         await desks.send(INVESTOR, "J", alter(raw, "|54=", "|54=Z"))
         await desks.state(BROKER, "AS", "C2", action=REPLACE, earlier="C", block=replace(BLOCK, price=price))
         await desks.accept(INVESTOR, "AT", "", "C2")
-        assert list_held(desks) == ["C2"] * is_held
+        assert list_held(desks) == ["J"]
 
 
 @pytest.mark.parametrize("is_burst", [False, True])
@@ -337,3 +351,42 @@ async def test_a_clerk_ends_all_holds_of_a_message_with_one_answer(tmp_path: Pat
                     await tab.get_by_role("button", name=name).click()
         await until(lambda: not desks.queue(INVESTOR))
         assert list_held(desks) == []
+
+
+async def test_a_correction_in_fragments_holds_nothing_once_it_is_complete(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "J", "J")
+        for number, (fund, quantity) in enumerate(DEARER.funds.items()):
+            part = write(
+                INVESTOR,
+                "J",
+                "J2",
+                action=REPLACE,
+                earlier="J",
+                block=replace(DEARER, funds={fund: quantity}),
+            )
+            whole = alter(part, f"|53={quantity}|", f"|53={DEARER.quantity}|")
+            whole = re.sub(rb"\x01(118|381)=[0-9.]+", b"", whole)
+            await desks.send(INVESTOR, "J", alter(whole, "|78=", f"|892=2|893={'NY'[number]}|78="))
+        await desks.state(BROKER, "AS", "C", block=DEARER)
+        assert (list_held(desks), count_instructions(desks)) == ([], 4)
+
+
+@pytest.mark.parametrize(("action", "is_held"), [(REPLACE, True), (NEW, False)])
+async def test_a_file_with_a_syntax_error_holds_what_its_readable_rows_change(
+    tmp_path: Path, action, is_held
+):
+    """With NEW, it is a damaged copy of the first file."""
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "CSV", "J")
+        again = write(
+            INVESTOR,
+            "CSV",
+            "J2" if is_held else "J",
+            action=action,
+            earlier="J" * is_held,
+            block=DEARER if is_held else BLOCK,
+        )
+        await desks.send(INVESTOR, "CSV", again + b'"K,')
+        await desks.state(BROKER, "AS", "C")
+        assert (list_held(desks), count_instructions(desks)) == ((["J"], 0) if is_held else ([], 4))

@@ -1,0 +1,65 @@
+"""Raise the doubts of messages that the node has only in part: an incomplete set, and a damaged file."""
+
+import sqlite3
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from adapters.damaged_files import mend_syntax
+from canonical.problems import Rule
+from node.core.store.part_table import find_held
+from node.core.store.raw_table import StoredArrival
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply
+from node.pipeline.clients.message_parser import MessageParser, UnresolvedMessage
+from node.pipeline.history.trade_outline import OUTLINES_MAX, load_outlines
+from node.pipeline.inbound.doubts.keeper import DoubtDesk
+from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.part_records import PartOutcome
+from node.pipeline.inbound.part_replies import reject_part
+from node.pipeline.inbound.register.register import ReferenceRegister
+
+_SYNTAX: Final = (Rule.UNDECODABLE, Rule.STRUCTURE, Rule.MALFORMED)
+
+
+class PartialMessages:
+    """Hands such messages to their firm's keeper. parser: gives the current parser. Writer thread only."""
+
+    def __init__(
+        self,
+        parser: Callable[[], MessageParser],
+        parts: PartAssembler,
+        register: ReferenceRegister,
+        doubts: DoubtDesk,
+    ) -> None:
+        self._parser, self._parts, self._register, self._doubts = parser, parts, register, doubts
+
+    def review_parts(
+        self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]
+    ) -> Iterator[PartOutcome]:
+        """Yield the replies to an arrival's parts, and hold what those that still wait are to replace."""
+        yield from self._parts.review(connection, client, arrived)
+        for one in arrived:
+            if not isinstance(one.item, UnresolvedMessage) or not find_held(connection, one.raw, one.number):
+                continue
+            if self._parts.read_alone(client, one.item).mapped.document.get("replaces"):
+                named = self._register.name(
+                    connection, client, StoredArrival(one.raw, client.name, "", b""), one.item
+                )
+                if isinstance(part := named.item, UnresolvedMessage):
+                    reply = reject_part(
+                        client, part, self._parts.read_alone(client, part).mapped, (UNAPPLIED,)
+                    )
+                    self._doubts.open(connection, client).take_part(reply)
+
+    def take_damaged(
+        self, connection: sqlite3.Connection, client: Client, raw: StoredArrival, reply: DirectReply
+    ) -> None:
+        """Hold what the readable part of a file may mean, if its syntax has had it rejected as a whole."""
+        is_malformed = any(one.rule in _SYNTAX for one in reply.answer.problems)
+        if not is_malformed or reply.source != raw.digest or reply.objections or load_outlines(reply.echo):
+            return
+        if (mended := mend_syntax(client.settings.format.kind, raw.raw)) is not None and mended != raw.raw:
+            for item in self._parser().items(client, raw.digest, mended)[:OUTLINES_MAX]:
+                named = self._register.name(connection, client, replace(raw, raw=mended), item)
+                self._doubts.open(connection, client).take_unread(named.rejection or named.item, raw.id)

@@ -1,0 +1,26 @@
+"""The part of a file that can be parsed in spite of a syntax error."""
+
+import pytest
+
+from adapters.damaged_files import BYTES_MAX, mend_syntax
+
+
+@pytest.mark.parametrize(
+    ("kind", "raw", "expected"),
+    [
+        ("json", b'[{"Id": "T1"}, {"Id": "T2", "Side": "B', b'[{"Id":"T1"},{"Id":"T2"}]'),
+        ("json", b'\xef\xbb\xbf[{"Id": "T1"}', b'[{"Id":"T1"}]'),
+        ("json", b"no document", None),
+        ("xml", b"<All><Id>T1</Id><Id>T2</Id></Al", b"<All><Id>T1</Id><Id>T2</Id></All>"),
+        ("xml", b"no document", None),
+        ("xml", b'<!DOCTYPE a [<!ENTITY b "c">]><a>&b;', None),
+        ("delimited", b'T1,"a,b"\r\nT2,"c\r\n', b'T1,"a,b"\r\nT2,c\r\n'),
+        ("fix", b"8=FIX.4.4", None),
+    ],
+)
+def test_the_readable_part(kind, raw, expected):
+    assert mend_syntax(kind, raw) == expected
+
+
+def test_a_large_file_is_not_read_again():
+    assert mend_syntax("delimited", b"a" * (BYTES_MAX + 1)) is None
