@@ -370,22 +370,13 @@ class MessageProcessor:
             case OpenOrder():
                 self._open_executions(connection, raw).take_open_order(raw, item)
             case ParsedCustodianResponse():
-                return self._take_response(connection, raw, number, item)
+                if (problem := self._statements.take_single(connection, client, raw.id, item)) is not None:
+                    reply = reject_custodian_response(client, item, problem)
+                    return self.process_item(connection, raw, number, reply)
+                record_item(connection, raw, item, MessageState.RECORDED, item.answer.reference)
             case ParsedStatement() | ParsedStatementLine():
                 if (refusal := self._statements.take(connection, client, raw.id, item)) is not None:
                     return self.process_item(connection, raw, number, refusal)
-        return ANSWERED
-
-    def _take_response(
-        self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ParsedCustodianResponse
-    ) -> str:
-        """Queue a custodian's response for the ledger, or reject it."""
-        client = self._clients[raw.client]
-        problem = self._statements.take_single(connection, client, raw.id, item)
-        if problem is not None:
-            reply = reject_custodian_response(client, item, problem)
-            return self.process_item(connection, raw, number, reply)
-        record_item(connection, raw, item, MessageState.RECORDED, item.answer.reference)
         return ANSWERED
 
     def _submit(

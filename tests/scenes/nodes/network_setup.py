@@ -201,10 +201,15 @@ def client(name: str, **changes: Any) -> ClientSettings:
     known["rival"] = {**known["investor"], "institution": RIVAL}
     folders = {f"{part}_folder": Path(f"/unused/{name}/{part}") for part in ("in", "out", "error", "archive")}
     link = {"kind": "folder", "pattern": "*", "extension": "txt", **folders}
-    own = {"name": name, "link": link, **known[name], **changes}
-    if own["institution"] != BROKER and not own.get("drop_copy"):  # it accepts only what its test intends
-        own.setdefault("affirmations", "deliberate")
-    return ClientSettings.model_validate(own)
+    return _build_client({"name": name, "link": link, **known[name], **changes})
+
+
+def _build_client(settings: dict) -> ClientSettings:
+    """An asset manager accepts only what its test intends, unless that says otherwise."""
+    is_manager = settings["institution"] != BROKER and not settings.get("drop_copy")
+    return ClientSettings.model_validate(
+        {"affirmations": "deliberate", **settings} if is_manager else settings
+    )
 
 
 def opener(network: Network) -> OpenBlock:

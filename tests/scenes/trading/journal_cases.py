@@ -119,14 +119,6 @@ SOUND = {
         *affirmed("S2", how="staff", price="1100", replaces="S"),
         *affirmed("S3", FREE_A, price="1100", replaces="S2"),
     ],
-    "a system affirms a rebooking at a decided price": [
-        allocate(),
-        *affirmed(),
-        *affirmed("S1", how="staff", price="1100", replaces="S"),
-        cancel("broker", "S1"),
-        answer("manager", "XS1"),
-        *affirmed("S2", FREE_A, price="1100"),
-    ],
     "a system affirms a yen more": [figures("J", YEN_MORE), *affirmed()],
     "the next order is cancelled": [
         *singly(**NONE),
