@@ -145,7 +145,7 @@ class SimulatedNetwork:
         clients = [client(NATIVE_CLIENTS[firm], backup=backup) for firm in firms]
         for firm in (one for one in firms if one in JSON_CLIENTS):
             own = {"name": JSON_CLIENTS[firm], "institution": firm, "backup": backup, "link": clients[0].link}
-            own["unknown_code_wait_seconds"] = WAIT_SECONDS
+            own |= {"unknown_code_wait_seconds": WAIT_SECONDS, "affirmations": "deliberate"}
             clients.append(ClientSettings.model_validate({"format": "canonical", **own}))
         clients += self.guest_clients if BROKER in firms else []
         if self.plan.desks or self.plan.days:
