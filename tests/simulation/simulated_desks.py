@@ -29,7 +29,7 @@ _FORMATS = {"MT514": "mt", "MT515": "mt", "setr": "iso", "CSV": "csv", "J42": "f
 _SETR = ("setr.027.001.05", "setr.029.001.02", "setr.030.001.03")
 _FIX_42 = {"format": {"kind": "fix", "begin_string": "FIX.4.2"}, "mappings": "fix42"}
 DESK_CLIENTS: Mapping[str, ClientSettings] = {
-    name: client(like, affirmations="automatic", **changes).model_copy(update={"name": name})
+    name: client(like, **changes).model_copy(update={"name": name})
     for name, like, changes in (
         ("broker-desk-fix", "broker", {"reads": {one: one for one in ("8", "AS", "AK", "P")}}),
         ("broker-desk-mt", "mt-broker", {"copies": {}}),

@@ -6,7 +6,6 @@ import pytest
 from desk_messages import REPLACE
 from scenes.nodes.desk_scene import BLOCK, open_desks
 from scenes.nodes.network_setup import BROKER, INVESTOR
-from simulated_desks import DESK_CLIENTS
 
 (FIRST, LARGE), (SECOND, SMALL) = BLOCK.funds.items()
 MOVED = replace(BLOCK, funds={FIRST: LARGE - 100, SECOND: SMALL + 100})
@@ -40,11 +39,7 @@ async def test_an_overruled_mt514_is_never_matched(tmp_path):
 
 
 @pytest.mark.parametrize(("block", "is_noted"), [(MOVED, True), (replace(BLOCK, rate=8), False)])
-async def test_an_allocation_learns_that_an_amendment_has_other_quantities(
-    tmp_path, monkeypatch, block, is_noted
-):
-    client = DESK_CLIENTS["manager-desk-fix"].model_copy(update={"affirmations": "deliberate"})
-    monkeypatch.setitem(DESK_CLIENTS, client.name, client)
+async def test_an_allocation_learns_that_an_amendment_has_other_quantities(tmp_path, block, is_noted):
     async with open_desks(tmp_path) as desks:
         await desks.state(INVESTOR, "J", "M1")
         await desks.state(BROKER, "AS", "C1")

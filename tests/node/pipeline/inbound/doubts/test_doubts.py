@@ -65,6 +65,12 @@ def count_instructions(desks: Desks) -> int:
     return sum(one.raw.count(b":23G:NEWM") for one in desks.node.link.sent if "custodian" in one.client)
 
 
+@pytest.fixture(autouse=True)
+def default_affirmations(monkeypatch):
+    client = DESK_CLIENTS["manager-desk-fix"].model_copy(update={"affirmations": "automatic"})
+    monkeypatch.setitem(DESK_CLIENTS, client.name, client)
+
+
 @pytest.fixture
 def waits(monkeypatch):
     client = DESK_CLIENTS["manager-desk-fix"].model_copy(update={"unknown_code_wait_seconds": 3600})
