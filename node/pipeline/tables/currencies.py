@@ -54,7 +54,7 @@ def currency_of(layout: Layout, row: GridRow, marks: CurrencyMarks, isin: str, l
     # The row says both pence and pounds of its price, which may thus be a hundred times too large.
     if is_stated_minor and _price_has_major_unit(layout, marks):
         return Finding("pence", row.line, layout.column(PRICE))
-    in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
+    in_minor_unit = is_stated_minor or _is_column_minor(layout)
     titles = _read_titles(layout, in_minor_unit=in_minor_unit)
 
     if exact:
@@ -126,7 +126,7 @@ def is_price_in_minor_unit(
         return True
     if is_bond or not currency:
         return False
-    is_chosen, is_usual = layout.units[layout.columns[PRICE][0]].is_minor, currency in QUOTED_IN_MINOR_UNITS
+    is_chosen, is_usual = _is_column_minor(layout), currency in QUOTED_IN_MINOR_UNITS
     if is_chosen == is_usual or (is_usual and _shows_price_unit(layout, row, marks)):
         return is_chosen
     options = (Option(AS_WRITTEN, "", currency), *options_of("price_unit", MINOR))
@@ -231,3 +231,8 @@ def _ask(layout: Layout, marks: set[str], title: str, country: str) -> str:
         return ""
     proposed = "JPY" if country == "JP" else ""
     return layout.form.ask(Question("currency_of_country", country, _OPTIONS, Scope.LAYOUT, proposed))
+
+
+def _is_column_minor(layout: Layout) -> bool:
+    """Return whether the prices are in pence or cents. A rejected file may lack their column."""
+    return (index := layout.column(PRICE)) is not None and layout.units[index].is_minor

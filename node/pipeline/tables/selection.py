@@ -178,7 +178,7 @@ def _ask_about_cash_event(layout: Layout, row: GridRow) -> str:
     if index is None or not (text := row.cells[index].text) or states_side(text):
         return ""
     is_known = _CASH_EVENT.fullmatch(text) is not None
-    has_price = re.search("[1-9]", row.cells[layout.columns[PRICE][0]].text)
+    has_price = any(re.search("[1-9]", row.cells[at].text) for at in layout.columns.get(PRICE, ())[:1])
     if not is_known and (has_price or len(text) == 1 or ACTION in layout.columns):
         return ""
     subject = f"{layout.table.get_heading(index)}: {shortened(text)}"

@@ -62,6 +62,7 @@ class DoubtRecord(BaseModel, frozen=True):
     is_sound: it has no fault of its own.
     held: its objections. is_scoped: these are against what it may mean. repeats: it was applied after all,
     when the firm had sent this message about the same funds.
+    resend: the source of a copy that waits in its place.
     """
 
     firm: str
@@ -83,6 +84,7 @@ class DoubtRecord(BaseModel, frozen=True):
     held: tuple[PlacedStance, ...] = ()
     is_scoped: bool = False
     repeats: str = ""
+    resend: str = ""
 
     @property
     def name(self) -> str:
@@ -91,7 +93,7 @@ class DoubtRecord(BaseModel, frozen=True):
 
     def list_topics(self) -> set[str]:
         """List the names of the rows that point to it."""
-        topics = [(Topic.SOURCE, shorten_source(self.source))]
+        topics = [(Topic.SOURCE, shorten_source(one)) for one in (self.source, self.resend)]
         if self.state is not DoubtState.ENDED:
             topics += ((Topic.AWAITS, one) for one in self.awaits)
             topics += [(Topic.SECURITY, self.trade.isin)] * self.is_scoped

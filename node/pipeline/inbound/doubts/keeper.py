@@ -145,7 +145,7 @@ class DoubtKeeper:
         self._firm, self._lei = firm, client.institution.lei
         self._shared = dict[PlacedStance, PlacedStance]()
         self._behind = list[tuple[DoubtRecord, PlacedStance]]()  # a change would end what stood before it
-        self._resumed, self._raised, self._rejected = list[str](), set[str](), set[str]()
+        self._resumed, self._raised, self._rejected = dict[str, None](), set[str](), set[str]()
         # A third party does not speak for the firm. A note without a delegation would never leave.
         self._is_heard = not client.settings.drop_copy and parser.speaks_for(self._lei)
 
@@ -209,7 +209,7 @@ class DoubtKeeper:
 
     def end_wait(self, source: str) -> None:
         """Note that a message waits no longer. Its doubt goes on if it is raised again in this batch."""
-        self._resumed.append(source)
+        self._resumed[source] = None
 
     def end_waits(self) -> None:
         """End the doubts of the messages in `end_wait`."""
@@ -319,9 +319,9 @@ class DoubtKeeper:
             if is_spent and not stated.occasion:
                 held = []
             if is_scoped and doubt.state is not DoubtState.ENDED:
-                first = (
-                    arrival if doubt.source == stated.source and not is_spent else self._find_arrival(doubt)
-                )
+                first = self._find_arrival(doubt)
+                if doubt.source == stated.source and not is_spent:
+                    first = arrival and min(arrival, first or arrival)
                 held += self._sign(doubt, self._firm.scopes.list_meant(doubt, first))
             self._hold(doubt, held)
             return is_cited
@@ -342,6 +342,8 @@ class DoubtKeeper:
         content = shorten_digest(stated.content)
         if (old := find_doubt(self._connection, self._lei, content)) is not None:
             is_rejected = old.state is DoubtState.WAITING and state is DoubtState.OPEN
+            if old.state is DoubtState.WAITING and (old.resend or old.source) in self._resumed:
+                old = old.model_copy(update={"resend": stated.source * (stated.source != old.source)})
             return old.model_copy(update={"state": state}) if is_rejected else old
         cited = (resolve(self._connection, self._client.sender, one) for one in unknown)
         own = (*stated.trade.names, *(one.key for one in stated.trade.funds)) if stated.version else ()

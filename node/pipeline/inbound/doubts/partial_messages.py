@@ -7,7 +7,7 @@ from typing import Final
 
 from adapters.damaged_files import mend_syntax
 from canonical.problems import Rule
-from node.core.store.part_table import find_held
+from node.core.store.part_table import RESENT, find_held
 from node.core.store.raw_table import StoredArrival
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply
@@ -40,7 +40,8 @@ class PartialMessages:
         """Yield the replies to an arrival's parts, and hold what those that still wait are to replace."""
         yield from self._parts.review(connection, client, arrived)
         for one in arrived:
-            if not isinstance(one.item, UnresolvedMessage) or not find_held(connection, one.raw, one.number):
+            place = find_held(connection, one.raw, one.number)
+            if not isinstance(one.item, UnresolvedMessage) or not place or place[0][2].startswith(RESENT):
                 continue
             if self._parts.read_alone(client, one.item).mapped.document.get("replaces"):
                 named = self._register.name(

@@ -127,7 +127,8 @@ async def test_a_correction_that_expires_goes_on_holding_as_an_objection(scene: 
 
 async def test_the_correction_of_another_trade_holds_nothing(scene: Scene):
     async with running(scene):
-        await send(scene, scene.sp1, "broker", report("B-1"), report("B-5"), by_sedol(amended("B-6", "B-5")))
+        correction = by_sedol(amended("B-6", "B-5").replace(b"\x0111=B-1", b"\x0111=B-5"))
+        await send(scene, scene.sp1, "broker", report("B-1"), report("B-5"), correction)
         await send(scene, scene.sp2, "iso", split("block-and-two-funds"))
         assert amounts(scene.sp1) == OLD
 

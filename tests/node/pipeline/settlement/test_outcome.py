@@ -168,8 +168,8 @@ def correction(old: str, new: str) -> bytes:
 @pytest.mark.parametrize(
     ("old", "new", "causes", "text", "counterparty_waits_for"),
     [
-        ("6=2845.5", "6=much", ["settlement", "rejected"], "Your correction or cancellation of B-1", "us"),
-        ("79=F2", "79=F9", ["waiting"], "Both sides agree. Still open: Fund F9 is unknown.", "nobody"),
+        ("6=2845.5", "6=much", ["settlement", "rejected"], "Your message B-2 is not applied", "us"),
+        ("79=F2", "79=F9", ["settlement", "waiting"], "Your message B-2 is not applied", "us"),
     ],
 )
 async def test_open_correction_needs_its_sender(scene: Scene, old, new, causes, text, counterparty_waits_for):
