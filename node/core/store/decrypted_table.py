@@ -124,8 +124,21 @@ def list_live_positions(connection: sqlite3.Connection) -> list[int]:
 
 def last_provider(connection: sqlite3.Connection, lei: str) -> str | None:
     """Return the SP through which an institution submitted last; None if it never has."""
-    row = connection.execute("SELECT sp FROM spoke WHERE institution = ?", (lei,)).fetchone()
-    return row[0] if row is not None else None
+    return read_route(connection, lei)[0]
+
+
+def read_route(connection: sqlite3.Connection, lei: str) -> tuple[str | None, int]:
+    """Return `last_provider`, and the position since which the institution has submitted through it."""
+    row = connection.execute("SELECT sp, since FROM spoke WHERE institution = ?", (lei,)).fetchone()
+    return (row[0], row[1]) if row is not None else (None, 0)
+
+
+def backdate_route(connection: sqlite3.Connection, lei: str, position: int) -> None:
+    """Let a route begin at an earlier submission through the same SP, unless another SP's lies between."""
+    sp, since = read_route(connection, lei)
+    query = "SELECT 1 FROM said WHERE position > ?1 AND position < ?2 AND sender = ?3 AND sp <> ?4 LIMIT 1"
+    if sp is not None and not fetch_all(connection, declare(query, "said"), position, since, lei, sp):
+        set_last_provider(connection, lei, sp, position)
 
 
 def has_submitted_after(connection: sqlite3.Connection, lei: str, position: int) -> bool:

@@ -186,8 +186,10 @@ class DeliveryRouter:
 
     def note_route(self, connection: sqlite3.Connection, lei: str, sp: str, position: int) -> bool:
         """Record an institution's current provider; return whether it just failed over to this one."""
-        before = decrypted_table.last_provider(connection, lei)
+        before, since = decrypted_table.read_route(connection, lei)
         if before == sp:
+            if position < since:  # its relationship has caught up later than another
+                decrypted_table.backdate_route(connection, lei, position)
             return False
         if before is not None and decrypted_table.has_submitted_after(connection, lei, position):
             return False  # the message has waited in a relationship that was set aside
