@@ -2,7 +2,7 @@
 
 keeper            raises a doubt, applies it to the firm's later messages, and ends it; start here
 unapplied_trades  what can be read of a message that is rejected, waits or is set aside
-partial_messages  incomplete sets, and files with a syntax error
+partial_messages  incomplete sets, and files that are rejected as a whole
 citations         the messages that it cites
 scope             the messages that it may mean, if it cites none
 rejections        the rejection of a message that may mean several trades

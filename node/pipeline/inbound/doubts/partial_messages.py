@@ -5,13 +5,20 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.damaged_files import mend_syntax
+from adapters.damaged_files import BYTES_MAX, mend_syntax
+from adapters.format import NativeMessage
 from canonical.problems import Rule
 from node.core.store.part_table import RESENT, find_held
 from node.core.store.raw_table import StoredArrival
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply
-from node.pipeline.clients.message_parser import MessageParser, UnresolvedMessage
+from node.pipeline.clients.message_parser import (
+    Item,
+    MessageParser,
+    UnresolvedMessage,
+    digest_source,
+    find_mapping,
+)
 from node.pipeline.history.trade_outline import OUTLINES_MAX, load_outlines
 from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.part_assembly import PartAssembler
@@ -56,11 +63,25 @@ class PartialMessages:
     def take_damaged(
         self, connection: sqlite3.Connection, client: Client, raw: StoredArrival, reply: DirectReply
     ) -> None:
-        """Hold what the readable part of a file may mean, if its syntax has had it rejected as a whole."""
-        is_malformed = any(one.rule in _SYNTAX for one in reply.answer.problems)
-        if not is_malformed or reply.source != raw.digest or reply.objections or load_outlines(reply.echo):
+        """Hold what the readable part of a file may mean, if it is rejected as a whole."""
+        if reply.source != raw.digest or reply.objections or load_outlines(reply.echo):
             return
-        if (mended := mend_syntax(client.settings.format.kind, raw.raw)) is not None and mended != raw.raw:
-            for item in self._parser().items(client, raw.digest, mended)[:OUTLINES_MAX]:
-                named = self._register.name(connection, client, replace(raw, raw=mended), item)
-                self._doubts.open(connection, client).take_unread(named.rejection or named.item, raw.id)
+        rules, parser, items = {one.rule for one in reply.answer.problems}, self._parser(), list[Item]()
+        if rules == {Rule.REQUIRED}:
+            for number, one in enumerate(_decode_without_required(client, raw.raw)):
+                items += parser.items_of_message(client, one, digest_source(raw.digest, number, one))
+        elif not rules.isdisjoint(_SYNTAX):
+            mended = mend_syntax(client.settings.format.kind, raw.raw)
+            if mended is not None and mended != raw.raw:
+                items, raw = parser.items(client, raw.digest, mended), replace(raw, raw=mended)
+        for item in items[:OUTLINES_MAX]:
+            named = self._register.name(connection, client, raw, item)
+            self._doubts.open(connection, client).take_unread(named.rejection or named.item, raw.id)
+
+
+def _decode_without_required(client: Client, raw: bytes) -> Iterator[NativeMessage]:
+    """Decode a file of field rules whose header lacks columns, as if those were optional."""
+    for name in client.settings.reads.values() if len(raw) <= BYTES_MAX else ():
+        if client.format.kind == "delimited" and (mapping := find_mapping(client, name)) is not None:
+            layout = {**mapping.layout, "required": (), "required_together": ()}
+            yield from client.format.codec(mapping.message, layout).decode(raw)

@@ -378,10 +378,15 @@ async def test_a_correction_in_fragments_holds_nothing_once_it_is_complete(tmp_p
         assert (list_held(desks), count_instructions(desks)) == ([], 4)
 
 
+DAMAGES = {
+    "an unclosed quote": lambda raw: raw + b'"K,',
+    "a missing column": lambda raw: re.sub(rb",[^,\r]*\r", b"\r", raw),
+}
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
 @pytest.mark.parametrize(("action", "is_held"), [(REPLACE, True), (NEW, False)])
-async def test_a_file_with_a_syntax_error_holds_what_its_readable_rows_change(
-    tmp_path: Path, action, is_held
-):
+async def test_a_damaged_file_holds_what_its_readable_rows_change(tmp_path: Path, damage, action, is_held):
     """With NEW, it is a damaged copy of the first file."""
     async with open_desks(tmp_path) as desks:
         await desks.state(INVESTOR, "CSV", "J")
@@ -393,6 +398,6 @@ async def test_a_file_with_a_syntax_error_holds_what_its_readable_rows_change(
             earlier="J" * is_held,
             block=DEARER if is_held else BLOCK,
         )
-        await desks.send(INVESTOR, "CSV", again + b'"K,')
+        await desks.send(INVESTOR, "CSV", DAMAGES[damage](again))
         await desks.state(BROKER, "AS", "C")
         assert (list_held(desks), count_instructions(desks)) == ((["J"], 0) if is_held else ([], 4))
