@@ -41,13 +41,13 @@ def claim(reference: str, *more: tuple[str, str], parties: Words = _INVESTOR) ->
     return fix(*_header("AS"), *head, *TERMS, *parties, *SPLIT)
 
 
-def broker_cancellation(reference: str, cancels: str, *, is_buy: bool = True) -> bytes:
+def broker_cancellation(reference: str, cancels: str, *, is_buy: bool = True, day: str = "20261120") -> bytes:
     """Build the cancellation of a broker's report (AS with 71=2)."""
     return fix(
         ("35", "AS"), ("49", "BROKER"), ("56", "YAKUJO"), ("34", "3"), ("52", "20261120-07:00:00.000"),
         ("755", reference), ("795", cancels), ("71", "2"), ("796", "99"), ("72", "NONE"), ("794", "3"),
         ("87", "3"), ("857", "0"), ("54", "1" if is_buy else "2"), ("55", "[N/A]"), ("53", "30000"),
-        ("6", "2845.5"), ("75", "20261120"), ("453", "1"), ("448", "ASMGJPJT"), ("447", "B"), ("452", "9"),
+        ("6", "2845.5"), ("75", day), ("453", "1"), ("448", "ASMGJPJT"), ("447", "B"), ("452", "9"),
     )  # fmt: skip
 
 

@@ -82,7 +82,9 @@ async def send_timed_days(scene: Scene, trades: list[TimedTrade]) -> None:
         if one.corrected is not None:
             messages[one.corrected].append((scene.sp2, client, _correction(plan)))
         if one.is_cancelled:
-            cancellation = broker_cancellation(f"X{plan.number}", f"B{plan.number}", is_buy=plan.is_buy)
+            cancellation = broker_cancellation(
+                f"X{plan.number}", f"B{plan.number}", is_buy=plan.is_buy, day=f"{plan.day:%Y%m%d}"
+            )
             messages[one.answered].append((scene.sp1, "broker", cancellation))
     for at in sorted(messages):
         _set_clocks(scene, at)

@@ -84,7 +84,10 @@ async def change_custodian(firms):
     node = firms.broker.node
     await node.stop()
     link, custodian = node.clients
-    node.clients = (link, custodian.model_copy(update={"confirms_cancellations": False}))
+    node.clients = (
+        link,
+        custodian.model_copy(update={"confirms_cancellations": not custodian.confirms_cancellations}),
+    )
     await node.start()
     await firms.scene.settled()
 
