@@ -38,6 +38,7 @@ from node.consortium.setup.page_settings import Act
 from node.core.store.instruction_table import find_row
 from node.reporting.breaks.cures import CURES
 from node.reporting.breaks.models import SettlementState
+from node.reporting.breaks.position_items import LATE_GROUP
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.touches import list_touches
 from node.reporting.breaks.trade_settlement import read_settlement_state
@@ -278,6 +279,11 @@ class WeekPlayer:
             )
             if not only_waits and ((found := [trade for trade in trades if trade in due]) or not trades):
                 self._touch(found, f"{code} has a queue item ({item.cause}): {item.title.en}")
+        # Nobody instructs by hand, which the firms are asked if a queued trade is released a day late.
+        late = {trade for trade in self.queued if trade.sound}
+        for code, items in queues.items():
+            if any(one.group == LATE_GROUP for one in items):
+                await self._act(person("clerk", self.members[code].lei, "act"), late, (Act.NOT_INSTRUCTED,))
 
     async def _accept_cures(self, day: date) -> None:
         self.outcome.cures += (f"{day:%A}, {text}" for text in await self.cures.accept_offers())
@@ -314,10 +320,6 @@ class WeekPlayer:
         }
         for broker in sorted({trade.broker for trade in due}):
             await self._act(person("clerk", self.members[broker].lei, "act"), due, (Act.CONFIRM,))
-        # Nobody instructs by hand, which the firms are asked if a queued trade is released a day late.
-        late = {trade for trade in self.queued if trade.sound}
-        for code in sorted({code for one in late for code in (one.broker, one.manager)} & set(self.members)):
-            await self._act(person("clerk", self.members[code].lei, "act"), late, (Act.NOT_INSTRUCTED,))
 
     async def _act(self, user: User, trades: set[Trade], acts: Collection[Act]) -> None:
         """Press a button of some trades in a user's queue, if the page offers it."""
