@@ -275,6 +275,14 @@ class FormatSettings(BaseModel):
         """The settings of the SWIFT interface that the client's messages pass through, if there is one."""
         return None
 
+    def mend_syntax(self, raw: bytes) -> bytes | None:  # noqa: ARG002 - most read each message by itself
+        """Return what can be parsed of a file that has a syntax error; None if there is no such part."""
+        return None
+
+    def relax_layout(self, layout: Mapping[str, Any]) -> Mapping[str, Any] | None:  # noqa: ARG002 - as above
+        """Return a layout in which every column is optional; None if a missing one rejects no whole file."""
+        return None
+
     def read_order(self, message: NativeMessage) -> tuple[str, dict[str, str]] | None:  # noqa: ARG002 - most have none
         """Return an order-handling message's id, and the fields that its rejection repeats; else None."""
         return None

@@ -51,6 +51,18 @@ def parse_xml(
     return root
 
 
+def recover_xml(raw: bytes) -> bytes | None:
+    """Return the elements that can be parsed in spite of a syntax error; None if there are none."""
+    if b"<!DOCTYPE" in raw:
+        return None
+    parser = etree.XMLParser(recover=True, resolve_entities=False, no_network=True)
+    try:
+        root: etree._Element | None = etree.fromstring(raw, parser)
+    except etree.XMLSyntaxError:
+        return None
+    return etree.tostring(root, encoding="utf-8") if root is not None else None
+
+
 def _root(plain: bytes, *, verbatim: bool) -> etree._Element:
     """Parse a file's root element, wrapping several roots in one. Line numbers are preserved."""
     try:

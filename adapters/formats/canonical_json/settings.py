@@ -5,6 +5,7 @@ from typing import Any, ClassVar, Literal
 
 from typing_extensions import override
 
+from adapters.damaged_files import recover_json
 from adapters.format import Format, FormatSettings
 from adapters.formats.canonical_json.format import SUBMISSION, CanonicalJson
 
@@ -20,3 +21,7 @@ class CanonicalSettings(FormatSettings):
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Return the one codec for all submissions."""
         return CanonicalJson()
+
+    @override
+    def mend_syntax(self, raw: bytes) -> bytes | None:
+        return recover_json(raw)

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from typing_extensions import override
 
+from adapters.damaged_files import recover_rows
 from adapters.format import Format, FormatSettings
 from adapters.formats.delimited.layout import DelimitedLayout
 
@@ -20,3 +21,11 @@ class DelimitedSettings(FormatSettings):
         from adapters.formats.delimited.format import DelimitedFormat  # noqa: PLC0415 - slow to import
 
         return DelimitedFormat(DelimitedLayout.model_validate({"name": message, **layout}))
+
+    @override
+    def mend_syntax(self, raw: bytes) -> bytes | None:
+        return recover_rows(raw)
+
+    @override
+    def relax_layout(self, layout: Mapping[str, Any]) -> Mapping[str, Any]:
+        return {**layout, "required": (), "required_together": ()}

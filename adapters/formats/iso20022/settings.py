@@ -21,6 +21,7 @@ from adapters.formats.iso20022 import conditions
 from adapters.formats.iso20022.format import PAYLOAD, WRAPPER, Iso20022Format
 from adapters.formats.iso20022.sample_wrapper import draft_versions, draft_wrapper
 from adapters.formats.iso20022.tree import EDITIONS, NAME_LENGTH, NAMESPACE, TRADE_EDITIONS, TREES
+from adapters.xml_file import recover_xml
 from canonical.problems import Rule
 
 if TYPE_CHECKING:
@@ -87,6 +88,10 @@ class Iso20022Settings(FormatSettings):
     @override
     def interface(self) -> AllianceSettings | None:
         return self.alliance
+
+    @override
+    def mend_syntax(self, raw: bytes) -> bytes | None:
+        return recover_xml(raw)
 
     @override
     def read_statement(self, message: NativeMessage, zone: ZoneInfo) -> NativeStatement | None:

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from typing_extensions import override
 
+from adapters.damaged_files import recover_json
 from adapters.format import Format, FormatSettings
 from adapters.formats.json.layout import JsonLayout
 
@@ -20,3 +21,7 @@ class JsonSettings(FormatSettings):
         from adapters.formats.json.format import JsonFormat  # noqa: PLC0415 - slow to import
 
         return JsonFormat(JsonLayout.model_validate({"name": message, **layout}))
+
+    @override
+    def mend_syntax(self, raw: bytes) -> bytes | None:
+        return recover_json(raw)

@@ -20,3 +20,9 @@ class XmlSettings(FormatSettings):
         from adapters.formats.xml.format import XmlFormat  # noqa: PLC0415 - slow to import
 
         return XmlFormat(XmlLayout.model_validate({"name": message, **layout}))
+
+    @override
+    def mend_syntax(self, raw: bytes) -> bytes | None:
+        from adapters.xml_file import recover_xml  # noqa: PLC0415 - slow to import
+
+        return recover_xml(raw)

@@ -349,18 +349,7 @@ class MessageProcessor:
                     return self.process_item(connection, raw, number, reply)
                 return self._submit(connection, raw, client, ready)
             case DirectReply():
-                item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
-                outlined = with_outlines(self._parser().directory, client, item)
-                outlined = self._open_executions(connection, raw).take_reply(raw, outlined)
-                record_reply(connection, client, raw, outlined, self.gate)
-                # The same bytes sent again are another arrival, and are answered again.
-                answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
-                queue_reply(connection, self._deliveries, client, item.name, answer, item.echo)
-                self.doubts.open(connection, client).take_reply(
-                    outlined, arrival=raw.id, repeated=self.register.get_repeated(item.source)
-                )
-                self._partial.take_damaged(connection, client, raw, outlined)
-                return "answered"
+                self._answer_directly(connection, raw, number, item)
             case UnresolvedMessage():
                 return self._resolve(connection, client, raw, number, item)
             case ParsedNetworkReport() | ParsedClientReject():
@@ -378,6 +367,23 @@ class MessageProcessor:
                 if (refusal := self._statements.take(connection, client, raw.id, item)) is not None:
                     return self.process_item(connection, raw, number, refusal)
         return ANSWERED
+
+    def _answer_directly(
+        self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: DirectReply
+    ) -> None:
+        """Record and answer a message that does not go to the ledger, and hold what it may mean."""
+        client = self._clients[raw.client]
+        item = mention_stopped_rows(mention_wait(item) if raw.id in self._resumed else item)
+        outlined = with_outlines(self._parser().directory, client, item)
+        outlined = self._open_executions(connection, raw).take_reply(raw, outlined)
+        record_reply(connection, client, raw, outlined, self.gate)
+        # The same bytes sent again are another arrival, and are answered again.
+        answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
+        queue_reply(connection, self._deliveries, client, item.name, answer, item.echo)
+        self.doubts.open(connection, client).take_reply(
+            outlined, arrival=raw.id, repeated=self.register.get_repeated(item.source)
+        )
+        self._partial.take_damaged(connection, client, raw, outlined)
 
     def _submit(
         self, connection: sqlite3.Connection, raw: StoredArrival, client: Client, ready: ParsedSubmission

@@ -5,20 +5,14 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.damaged_files import BYTES_MAX, mend_syntax
 from adapters.format import NativeMessage
 from canonical.problems import Rule
 from node.core.store.part_table import RESENT, find_held
 from node.core.store.raw_table import StoredArrival
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply
-from node.pipeline.clients.message_parser import (
-    Item,
-    MessageParser,
-    UnresolvedMessage,
-    digest_source,
-    find_mapping,
-)
+from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, find_mapping
+from node.pipeline.clients.table_client import digest_source
 from node.pipeline.history.trade_outline import OUTLINES_MAX, load_outlines
 from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.part_assembly import PartAssembler
@@ -26,6 +20,7 @@ from node.pipeline.inbound.part_records import PartOutcome
 from node.pipeline.inbound.part_replies import reject_part
 from node.pipeline.inbound.register.register import ReferenceRegister
 
+DAMAGED_BYTES_MAX: Final = 1_000_000
 _SYNTAX: Final = (Rule.UNDECODABLE, Rule.STRUCTURE, Rule.MALFORMED)
 
 
@@ -66,12 +61,14 @@ class PartialMessages:
         """Hold what the readable part of a file may mean, if it is rejected as a whole."""
         if reply.source != raw.digest or reply.objections or load_outlines(reply.echo):
             return
+        if len(raw.raw) > DAMAGED_BYTES_MAX:
+            return
         rules, parser, items = {one.rule for one in reply.answer.problems}, self._parser(), list[Item]()
         if rules == {Rule.REQUIRED}:
             for number, one in enumerate(_decode_without_required(client, raw.raw)):
                 items += parser.items_of_message(client, one, digest_source(raw.digest, number, one))
         elif not rules.isdisjoint(_SYNTAX):
-            mended = mend_syntax(client.settings.format.kind, raw.raw)
+            mended = client.format.mend_syntax(raw.raw)
             if mended is not None and mended != raw.raw:
                 items, raw = parser.items(client, raw.digest, mended), replace(raw, raw=mended)
         for item in items[:OUTLINES_MAX]:
@@ -81,7 +78,7 @@ class PartialMessages:
 
 def _decode_without_required(client: Client, raw: bytes) -> Iterator[NativeMessage]:
     """Decode a file of field rules whose header lacks columns, as if those were optional."""
-    for name in client.settings.reads.values() if len(raw) <= BYTES_MAX else ():
-        if client.format.kind == "delimited" and (mapping := find_mapping(client, name)) is not None:
-            layout = {**mapping.layout, "required": (), "required_together": ()}
+    for name in client.settings.reads.values():
+        mapping = find_mapping(client, name)
+        if mapping is not None and (layout := client.format.relax_layout(mapping.layout)) is not None:
             yield from client.format.codec(mapping.message, layout).decode(raw)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from adapters.damaged_files import BYTES_MAX, mend_syntax
+from adapters.catalog import FORMATS
 
 
 @pytest.mark.parametrize(
@@ -19,8 +19,4 @@ from adapters.damaged_files import BYTES_MAX, mend_syntax
     ],
 )
 def test_the_readable_part(kind, raw, expected):
-    assert mend_syntax(kind, raw) == expected
-
-
-def test_a_large_file_is_not_read_again():
-    assert mend_syntax("delimited", b"a" * (BYTES_MAX + 1)) is None
+    assert FORMATS[kind].model_construct().mend_syntax(raw) == expected

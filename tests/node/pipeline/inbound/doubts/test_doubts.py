@@ -384,6 +384,14 @@ DAMAGES = {
 }
 
 
+async def test_a_damaged_file_beyond_the_limit_is_not_read_again(tmp_path: Path):
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "CSV", "J")
+        again = write(INVESTOR, "CSV", "J2", action=REPLACE, earlier="J", block=DEARER)
+        await desks.send(INVESTOR, "CSV", again + b"\r\n" * 500_000 + b'"K,')
+        assert list_held(desks) == []
+
+
 @pytest.mark.parametrize("damage", DAMAGES)
 @pytest.mark.parametrize(("action", "is_held"), [(REPLACE, True), (NEW, False)])
 async def test_a_damaged_file_holds_what_its_readable_rows_change(tmp_path: Path, damage, action, is_held):
