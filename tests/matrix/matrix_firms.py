@@ -48,8 +48,8 @@ def list_pairs(cells):
 
 
 def list_deliberate(cells):
-    """List the managers that accept a fund above their own allocation, and send no new one."""
-    consenting = (one for one in cells if (one.change, one.m_way) == ("realloc", "ack"))
+    """List the managers that accept other figures than their own, and send no new allocation."""
+    consenting = (one for one in cells if one.m_way == "ack" and one.change not in ("none", "bust"))
     return sorted({MANAGERS[one.manager][0] for one in consenting if states(MANAGERS[one.manager])})
 
 
