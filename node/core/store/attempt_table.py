@@ -24,7 +24,7 @@ NOT_HELD: Final = f"""delivery.id NOT IN (SELECT attempt.id {_HELD})
 """SQL condition: neither the delivery nor the instruction that it cancels or releases waits for a person."""
 _COLUMNS: Final = """waiting.number, waiting.id, waiting.client, waiting.source,
     waiting.status GLOB '* instruction', IFNULL(attempt.copies, 0), IFNULL(attempt.state, ''),
-    waiting.status = 'new instruction'"""
+    waiting.status = 'new instruction', waiting.queued"""
 
 
 class AttemptState(StrEnum):
@@ -41,6 +41,7 @@ class QueuedDelivery(NamedTuple):
     """A waiting delivery. is_instruction: also true of a cancellation or release; is_new is not.
 
     copies: how many may have arrived. One that a move has brought has a state, but may have no copies.
+    queued: in microseconds since 1970.
     """
 
     number: int
@@ -51,6 +52,7 @@ class QueuedDelivery(NamedTuple):
     copies: int
     state: AttemptState
     is_new: bool = False
+    queued: int = 0
 
     @property
     def reference(self) -> str:
@@ -79,6 +81,15 @@ def hold(connection: sqlite3.Connection, delivery_id: str) -> None:
     """Leave a waiting delivery, which another host may have sent, to a person."""
     found = _list_waiting(connection, "id", [delivery_id])
     save(connection, (one._replace(copies=max(one.copies, 1), state=AttemptState.HELD) for one in found))
+
+
+def list_queued(connection: sqlite3.Connection, client: str, reference: str) -> list[QueuedDelivery]:
+    """List the deliveries of an instruction that wait for a client, with an operator's resends."""
+    query = f"""SELECT {_COLUMNS} FROM delivery AS waiting
+        LEFT JOIN delivery_attempt AS attempt ON attempt.id = waiting.id
+        WHERE waiting.id > ?1 || '-' AND waiting.id < ?1 || '.' AND waiting.delivered IS NULL"""  # noqa: S608 - a constant
+    found = _fetch(connection, declare(query, "delivery", text=1), reference)
+    return [one for one in found if one.client == client]
 
 
 def approve(connection: sqlite3.Connection, deliveries: Iterable[QueuedDelivery]) -> None:
@@ -131,6 +142,6 @@ def list_held(connection: sqlite3.Connection, client: str | None = None) -> list
 def _fetch(connection: sqlite3.Connection, query: str, value: object) -> list[QueuedDelivery]:
     rows = fetch_all(connection, query, value)
     return [
-        QueuedDelivery._make((*row[:4], bool(row[4]), row[5], AttemptState(row[6]), bool(row[7])))
+        QueuedDelivery._make((*row[:4], bool(row[4]), row[5], AttemptState(row[6]), bool(row[7]), row[8]))
         for row in rows
     ]

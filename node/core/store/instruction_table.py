@@ -355,6 +355,12 @@ def list_undelivered_trades(
     return [trade for (trade,) in rows]
 
 
+def is_cancelling(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether an instruction is being cancelled."""
+    query = "SELECT 1 FROM instruction WHERE reference = ? AND standing = 'cancelling'"
+    return bool(fetch_all(connection, declare(query, "instruction", text=1), reference))
+
+
 def is_answered(connection: sqlite3.Connection, reference: str) -> bool:
     """Return whether a response of the custodian or SWIFT rules out another copy of a message.
 

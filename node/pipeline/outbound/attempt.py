@@ -3,10 +3,12 @@
 A delivery is in doubt if a link has reported so, the node has ended during an attempt, or a lost host may
 have sent it. Then the first of these rules applies:
 
-1. An instruction that its custodian has answered counts as delivered.
+1. An instruction that its custodian has answered counts as delivered. So does one that is being cancelled:
+   only its cancellation leaves.
 2. An instruction in a format without a duplicate mark waits for a person.
 3. A delivery that has reached its limit of copies waits for a person.
-4. The delivery is repeated with the mark.
+4. The delivery is repeated with the mark. An instruction must first pass the check of a new one, or it waits
+   for a person (node.pipeline.settlement.queued_instructions).
 """
 
 import sqlite3
@@ -144,7 +146,7 @@ def plan_attempts(
     answered = [
         row
         for row in (*attempt_table.list_held(connection, client.name), *doubtful)
-        if row.is_instruction and instruction_table.is_answered(connection, row.reference)
+        if row.is_instruction and _needs_no_copy(connection, row.reference)
     ]
     to_hold = [
         row._replace(copies=one.copies, state=AttemptState.HELD)
@@ -155,6 +157,12 @@ def plan_attempts(
     return SendPlan(
         list(takewhile(lambda one: not one.goes_alone, attempts)) or attempts[:1], answered, to_hold
     )
+
+
+def _needs_no_copy(connection: sqlite3.Connection, reference: str) -> bool:
+    # A custodian that lacks a cancelled instruction could settle its copy before it reads the cancellation.
+    checks = (instruction_table.is_answered, instruction_table.is_cancelling)
+    return any(check(connection, reference) for check in checks)
 
 
 def record_delivered(connection: sqlite3.Connection, rows: Sequence[tuple[int, QueuedDelivery]]) -> None:

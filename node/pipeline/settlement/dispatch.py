@@ -15,6 +15,7 @@ from adapters.clock import epoch_microseconds
 from canonical.chain_comparison import flatten_side
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
+from canonical.release.finding import Finding
 from canonical.release.parties import find_stated_custodian
 from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
@@ -402,20 +403,23 @@ class InstructionDispatcher:
             return InstructionHold(HoldReason.UNPROVEN, findings=findings)
         return message
 
-    def passes_checks(
+    def check_again(
         self,
         connection: sqlite3.Connection,
         result: Result,
         queued: SettlementInstruction,
         custodians: Sequence[Client],
-    ) -> bool:
-        """Return whether `_prepare` would let an instruction go again, with the same quantity type."""
+    ) -> tuple[Finding, ...] | None:
+        """Return the reasons for which `_prepare` would hold an instruction now; None if it would write none.
+
+        That includes one with another quantity type.
+        """
         if is_instructed_by_hand(connection, result.trade, queued.owner.lei or ""):
-            return False
+            return None
         written = restore_quantity_type(queued).quantity_type or QuantityType.UNITS
         if self._decide_kind(connection, result, queued, custodians) is not written:
-            return False
-        return not self._checks.run(connection, result, queued, custodians)
+            return None
+        return self._checks.run(connection, result, queued, custodians)
 
     def _decide_kind(
         self,

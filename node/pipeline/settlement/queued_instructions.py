@@ -1,8 +1,8 @@
 """Check a queued instruction when its link is about to take it: it leaves only if it would be released now.
 
 The plan and the checks are those of a new instruction. One that fails them is withdrawn (`withdrawals`), and
-its replacement is held like any other, with its reason. An instruction that may have arrived counts as sent,
-and is not checked: holding its copy back would not stop it.
+its replacement is held like any other, with its reason. An instruction that may have arrived, after a failed
+attempt or from a former host, cannot be withdrawn. If it fails, it is in doubt and waits for a person.
 
 For example, a link is down for an hour, and a firm asks to cancel a trade. When the link returns, the other
 trades leave, and that one waits for the counterparty's answer.
@@ -15,12 +15,14 @@ from enum import Enum, auto
 from functools import partial
 from itertools import groupby
 
+from canonical.release.finding import Finding
 from canonical.result import Result
 from canonical.settlement.next_step import Standing, list_changes
 from canonical.settlement.plan import Action, plan
 from node.consortium.network_state.state import NetworkState
-from node.core.store import instruction_table
+from node.core.store import attempt_table, instruction_table
 from node.core.store.archive_table import count_entries
+from node.core.store.attempt_table import AttemptState
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.position_reader import has_changing_neighbour
 from node.core.store.set_aside import savepoint
@@ -34,7 +36,6 @@ from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.withdrawals import (
     drop_messages,
-    find_untaken,
     is_overdue,
     is_withdrawing,
     withdraw_queued,
@@ -46,7 +47,8 @@ class _Verdict(Enum):
 
     LEAVE = auto()
     STAY = auto()  # its next check decides
-    WITHDRAW = auto()
+    WAIT = auto()  # for another trade: it is withdrawn, or stays if it may have arrived
+    STOP = auto()  # it is withdrawn, or waits for a person if it may have arrived
 
 
 class QueueReview:
@@ -114,59 +116,69 @@ class QueueReview:
 
     def _review(self, connection: sqlite3.Connection, record: InstructionRecord, client: str) -> bool:
         """Act on the verdict about an instruction, and return whether it may leave."""
-        verdict = self._decide(connection, client, record)
-        if verdict is _Verdict.WITHDRAW:
-            withdraw_queued(connection, self._network_state.now, self._deliveries.sp, record)
-        return verdict is _Verdict.LEAVE
-
-    def _decide(self, connection: sqlite3.Connection, client: str, record: InstructionRecord) -> _Verdict:
         reference, sp = record.instruction.reference, self._deliveries.sp
         # A copy of the queue, from a former host or node, has brought it back.
         if instruction_table.is_withdrawn(connection, reference):
             drop_messages(connection, record)
-            return _Verdict.STAY
+            return False
         if is_withdrawing(connection, reference):
-            return _Verdict.STAY
-        # It counts as sent. A node that no longer acts for the firm cannot read its trades or withdraw.
-        queued = find_untaken(connection, sp, record)
-        if queued is None or record.institution not in self._network_state.served_by(sp):
-            return _Verdict.LEAVE
+            return False
+        # A node that no longer acts for the firm cannot read its trades, and the others count it as sent.
+        if record.institution not in self._network_state.served_by(sp):
+            return True
+        # A person has asked for this copy.
+        rows = attempt_table.list_queued(connection, client, reference)
+        if not (unasked := [one for one in rows if one.state is not AttemptState.APPROVED]):
+            return True
 
+        verdict = self._decide(connection, client, record, min(one.queued for one in unasked))
+        if verdict in (_Verdict.LEAVE, _Verdict.STAY):
+            return verdict is _Verdict.LEAVE
+        if not withdraw_queued(connection, self._network_state.now, sp, record) and verdict is _Verdict.STOP:
+            for one in unasked:
+                attempt_table.hold(connection, one.id)
+        return False
+
+    def _decide(
+        self, connection: sqlite3.Connection, client: str, record: InstructionRecord, queued: int
+    ) -> _Verdict:
         # Its trade is cancelled or amended.
         if record.standing is not Standing.INSTRUCTED:
-            return _Verdict.WITHDRAW
+            return _Verdict.STOP
         # The firm may have faxed it.
         if is_overdue(self._network_state.now, record, queued):
-            return _Verdict.WITHDRAW
+            return _Verdict.STOP
         # A later result may cancel it, once both sides' nodes have attested that.
         result = last_final_result(connection, record.trade)
         if result is None:
             return _Verdict.STAY
-        is_sound = self._would_release(connection, client, record, result)
-        return _Verdict.LEAVE if is_sound else _Verdict.WITHDRAW
+        findings = self._check(connection, client, record, result)
+        if findings is None or not all(one.is_of_position for one in findings):
+            return _Verdict.STOP
+        return _Verdict.WAIT if findings else _Verdict.LEAVE
 
-    def _would_release(
+    def _check(
         self, connection: sqlite3.Connection, client: str, record: InstructionRecord, result: Result
-    ) -> bool:
-        """Return whether the plan and the checks would send an instruction to this custodian now."""
+    ) -> tuple[Finding, ...] | None:
+        """Return the reasons to hold an instruction now; None if the plan has no such one for this client."""
         queued = record.instruction
         recipients = self._deliveries.find_recipients(connection, queued)
         # Its fund has moved to another custodian.
         if all(one.name != client for one in recipients):
-            return False
+            return None
 
         span = load_instructing_range(connection, record.institution)
         facts = span and self._facts.load_trade(connection, record.institution, result, span, record.fund_key)
         # The trade rests on a destroyed day, which is no reason to replace anything.
         if not facts:
-            return True
+            return ()
         # The plan without it must call for the same instruction. An earlier one may have settled after all.
         *earlier, last = facts.instructions[record.fund_key]
         without = {record.fund_key: (*earlier, replace(last, standing=Standing.CANCELLED))}
         steps = plan(self._facts.load_fund(connection, replace(facts, instructions=without), record.fund_key))
         if [step.action for step in steps] != [Action.SEND] or list_changes(steps[0].message, queued):
-            return False
-        return self._dispatcher.passes_checks(connection, result, queued, recipients)
+            return None
+        return self._dispatcher.check_again(connection, result, queued, recipients)
 
 
 def _attempt(

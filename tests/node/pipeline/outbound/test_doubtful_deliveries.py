@@ -82,21 +82,26 @@ async def test_repeats_are_marked_and_bounded_until_the_custodian_answers(tmp_pa
 
 
 @pytest.mark.parametrize(("word", "copies"), [(ARRIVED, 0), (DELIVER_AGAIN, 1)])
-async def test_without_a_mark_a_person_decides_and_only_its_cancellation_waits(
-    tmp_path: Path, word: str, copies: int
-):
+async def test_without_a_mark_a_person_decides(tmp_path: Path, word: str, copies: int):
     async with failing(tmp_path, "iso", DeliveryInDoubtError()) as scene:
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
         reference = await held(scene.sp2)
         await scene.settled()
         assert [fund.state for fund in settled(scene.sp2)] == ["written", "delivered"]
-        await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
-        assert [reference.encode() in raw for raw in received(scene.sp2)] == [True, False, False]
         await decide(scene, word, reference)
-        first, _, _, *again, cancellation = received(scene.sp2)
+        first, _, *again = received(scene.sp2)
         assert again == [first] * copies
-        assert (b"sese.020" in cancellation, reference.encode() in cancellation) == (True, True)
+
+
+async def test_the_cancellation_of_an_instruction_in_doubt_leaves_and_no_copy_follows(tmp_path: Path):
+    async with failing(tmp_path, "iso", DeliveryInDoubtError()) as scene:
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        reference = await held(scene.sp2)
+        await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
+        about = [b"sese.020" in raw for raw in received(scene.sp2) if reference.encode() in raw]
+        assert (about, scene.sp2.rows("SELECT id FROM delivery_attempt")) == ([False, True], [])
 
 
 @pytest.mark.parametrize("standard", ["mt", "iso"])
@@ -136,7 +141,6 @@ async def test_a_cancellation_in_doubt_is_named_as_its_custodian_knows_it(tmp_pa
     async with failing(tmp_path, "iso", *[DeliveryInDoubtError()] * 3) as scene:
         await agreed(scene, "B-1")
         await until(lambda: len(in_doubt(scene.sp2)) == 2)
+        named = [f"cancellation of instruction {one}" for one in in_doubt(scene.sp2)]
         await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
-        order = OperatorCommand(word=ARRIVED, client="custodian", reference=in_doubt(scene.sp2)[0])
-        queue_request(scene.sp2.folder, order.model_dump_json().encode())
-        await until(lambda: f"cancellation of instruction {order.reference}" in str(scene.sp2.alarms()))
+        await until(lambda: any(one in str(scene.sp2.alarms()) for one in named))

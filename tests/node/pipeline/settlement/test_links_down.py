@@ -59,19 +59,22 @@ class Outage(TwoProviders):
             await self.send(number, step, **changed)
             await self.pause(0.2)
 
+    async def ask_to_cancel(self, number: int) -> None:
+        """Have the broker ask to cancel a trade."""
+        fields = {"kind": "cancellation", "reference": f"BUST-{number}", "cancels": f"CONFIRM-{number}"}
+        await self.say(BROKER, fields)
+
     async def cancel(self, number: int) -> None:
         """Have the broker ask to cancel a trade, and the manager consent."""
+        await self.ask_to_cancel(number)
+        consent = {"kind": "change_response", "reference": f"OK-{number}", "answers": f"BUST-{number}"}
+        await self.say(INVESTOR, consent | {"agreed": True})
+
+    async def say(self, lei: str, fields: dict) -> None:
+        """Send a message without terms."""
         parties = {"broker": {"lei": BROKER}, "investor": {"lei": INVESTOR}}
-        for lei, fields in (
-            (BROKER, {"kind": "cancellation", "reference": f"BUST-{number}", "cancels": f"CONFIRM-{number}"}),
-            (
-                INVESTOR,
-                {"kind": "change_response", "reference": f"OK-{number}", "answers": f"BUST-{number}"}
-                | {"agreed": True},
-            ),
-        ):
-            await self.nodes[lei].arrives("desk", json.dumps({"messages": [fields | parties]}).encode())
-            await self.pause(0.2)
+        await self.nodes[lei].arrives("desk", json.dumps({"messages": [fields | parties]}).encode())
+        await self.pause(0.2)
 
     async def reconnect(self) -> None:
         """Bring all links back, and wait until the nodes are at rest."""
@@ -175,7 +178,7 @@ async def test_an_instruction_that_may_have_arrived_is_cancelled_and_cannot_be_t
     await firms.cancel(1)
     await firms.reconnect()
     first_fund = list_quantities(1)[0]
-    assert firms.received() == [(function, first_fund) for function in ("NEWM", "NEWM", "CANC")]
+    assert firms.received() == [(function, first_fund) for function in ("NEWM", "CANC")]
     assert firms.received(BROKER) == []
 
 
@@ -412,4 +415,37 @@ async def test_a_standby_sends_nothing_that_was_withdrawn_and_withdraws_nothing_
         await firms.cancel(2)
         await firms.reconnect()
         inherited = list_quantities(2)
-        assert sorted(firms.received()) == [(kind, one) for kind in ("CANC", "NEWM") for one in inherited]
+        assert sorted(firms.received()) == [("CANC", one) for one in inherited]
+
+
+@pytest.mark.parametrize("moment", ["before", "during", "after"])
+async def test_a_standby_keeps_back_an_instruction_that_a_firm_objects_to(tmp_path: Path, moment: str):
+    firms = Outage(tmp_path)
+    async with two_hosts(tmp_path, firms.scene, {"page": PageSettings(port=1)}) as hosts:
+        await enabled(hosts)
+        firms.serve_at(INVESTOR, hosts.a)
+        firms.cut(INVESTOR)
+        hosts.b.link.away = {"custodian"}
+        await firms.play(1, SOUND)
+        await firms.play(2, SOUND)
+        if moment == "before":
+            await firms.ask_to_cancel(1)
+        takeover = asyncio.create_task(take_over(hosts, hosts.a, hosts.b))
+        if moment == "during":
+            await firms.ask_to_cancel(1)
+        await takeover
+        firms.serve_at(INVESTOR, hosts.b)
+        if moment == "after":
+            await firms.ask_to_cancel(1)
+        firms.cut()
+        await firms.pause(2 * LONGEST_RETRY)
+        assert firms.received() == []
+        # The other trade is in the same position, so it leaves once the request is refused.
+        await firms.say(
+            INVESTOR, {"kind": "change_response", "reference": "NO", "answers": "BUST-1", "agreed": False}
+        )
+        await until(lambda: len(firms.received()) >= len(list_quantities(2)))
+        await firms.pause(2 * LONGEST_RETRY)
+        # One that the former host has withdrawn cannot have arrived, and is replaced.
+        expected = list_quantities(1, 2) if moment == "before" else list_quantities(2)
+        assert sorted(firms.received()) == [("NEWM", one) for one in expected]

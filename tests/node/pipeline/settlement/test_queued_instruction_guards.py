@@ -50,10 +50,11 @@ def review(case) -> str:
     """Say whether the instruction leaves or stays, and what is published."""
     leaving = case.instructor.queued.select_leaving(case.store, "custodian", [case.reference])
     published = [f"{one.function} {one.cause}" for one in case.list_published("dispatch")]
-    return ", ".join(["leaves" if leaving else "stays", *published])
+    held = ["in doubt" for _ in attempt_table.list_held(case.store)]
+    return ", ".join(["leaves" if leaving else "stays", *published, *held])
 
 
-OUTDATED = "stays, withdrawn outdated"
+OUTDATED, IN_DOUBT = "stays, withdrawn outdated", "stays, in doubt"
 
 
 @table(
@@ -77,17 +78,36 @@ OUTDATED = "stays, withdrawn outdated"
         "no_messages": "leaves",
         "unplanned": "leaves",
         # It may have arrived.
-        "busted cancelling attempted": "leaves",
-        "bust_requested attempted": "leaves",
-        "bust_requested on_trial": "leaves",
-        "bust_requested restored": "leaves",
-        "bust_requested inherited": "leaves",
-        "bust_requested sent_elsewhere": "leaves",
-        "bust_requested matched": "leaves",
+        "attempted": "leaves",
+        "restored": "leaves",
+        "inherited": "leaves",
+        "restored busted not_final": "stays",
+        "busted cancelling attempted": IN_DOUBT,
+        "bust_requested attempted": IN_DOUBT,
+        "bust_requested on_trial": IN_DOUBT,
+        "bust_requested restored": IN_DOUBT,
+        "bust_requested inherited": IN_DOUBT,
+        "bust_requested sent_elsewhere": IN_DOUBT,
+        "bust_requested matched": IN_DOUBT,
+        "only_affirmed allocation_cancelled restored": IN_DOUBT,
+        "new_account restored": IN_DOUBT,
     }
 )
 def test_a_queued_instruction_leaves_only_if_it_would_be_released_now(facts, expected):
     assert review(given(f"sent queued {facts}")) == expected
+
+
+def test_a_copy_that_a_person_has_asked_for_leaves():
+    case = given("sent queued bust_requested restored")
+    assert review(case) == IN_DOUBT
+    attempt_table.approve(case.store, attempt_table.list_held(case.store))
+    assert review(case) == "leaves"
+
+
+def test_a_copy_does_not_wait_past_its_settlement_date():
+    case = given("sent queued attempted")
+    with at("26T00:00"):
+        assert review(case) == IN_DOUBT
 
 
 def test_a_node_that_no_longer_acts_for_the_firm_sends_its_queue():
@@ -270,11 +290,11 @@ def test_an_unpublished_withdrawal_does_not_outlast_its_host(event, facts, is_ta
     assert not is_withdrawing(case.store, case.reference)
 
 
-def test_an_instruction_that_a_move_brings_counts_as_sent_and_is_no_duplicate():
-    case = given("sent queued bust_requested")
+@table({"": ("leaves", [0]), "bust_requested": (IN_DOUBT, [1])})
+def test_an_instruction_that_a_move_brings_is_checked_and_is_no_duplicate(facts, expected):
+    case = given(f"sent queued {facts}")
     moved_rows.replace_queue(case.store, ["custodian"], moved_rows.read_queue(case.store, ["custodian"]))
-    assert review(case) == "leaves"
-    assert case.read_column("SELECT copies FROM delivery_attempt") == [0]
+    assert (review(case), case.read_column("SELECT copies FROM delivery_attempt")) == expected
 
 
 @rows(
