@@ -22,6 +22,7 @@ Amounts:
     fix_amounts, partial_amounts         what FIX tag 381 covers; an MT514 with too few amounts to compare
     derived_amounts, derived_interest,   derive a missing net amount, unless the message's flags forbid it
     amount_flags
+    tariff_amounts                       the amounts that the signed tariff gives for a message's funds
     agent_numbers                        one form for a settlement agent that is named by its number
     as_stated                            the sender's symbol, code and preliminary commissions, for copies
 

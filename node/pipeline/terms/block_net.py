@@ -55,9 +55,9 @@ def check_block_net_sum(document: Tree, whole: Tree) -> Sequence[Problem]:
     if any("settlement_amount" in fund or fund["net"]["currency"] != whole["currency"] for fund in funds):
         return ()
     nets = _sum_of([fund["net"] for fund in funds])
-    # A system may round each of the block's amounts once, and take its gross amount from the exact fills.
+    # A system may round each of the block's amounts once.
     rounding = Decimal(sum(map(_count_roundings, funds))).scaleb(-MINOR_UNITS.get(whole["currency"], 0))
-    if any(abs(stated - nets - lost) <= rounding for lost in (0, _lost_in_price(document))):
+    if abs(stated - nets) <= rounding:
         return ()
     text = CodedText("block_net_not_sum", total=plain(nets))
     return (build_problem(field=BLOCK_NET, path="block.net", rule=Rule.SUM, text=text),)

@@ -23,6 +23,7 @@ from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.facts import load_detail_inputs
 from node.pipeline.settlement.missing_details import load_guest_sides
 from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
+from node.pipeline.terms.tariff_amounts import awaits_brokers_terms, calculate_alone, find_signed_tariff
 from node.pipeline.trade_notes.clearance import list_possible_duplicates
 from node.pipeline.trade_view.drafts import Draft
 from node.pipeline.trade_view.dry_run import build_consent, try_messages
@@ -33,10 +34,7 @@ from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.due_revisions import find_due_revision
 from node.reporting.breaks.open_trade import OTHER
 from node.reporting.breaks.signed_tariff import (
-    awaits_brokers_terms,
-    calculate_alone,
     calculate_by_tariff,
-    find_signed_tariff,
 )
 from node.reporting.breaks.ssi_items import list_unkept
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
@@ -217,7 +215,7 @@ def _load_tariff(
     if (whole := calculate_by_tariff(view, trade)) is not None:
         return (whole,)
     # Single confirmations have no block until the counterparty sends one.
-    return () if paired else tuple(filter(None, (calculate_alone(view, one) for one in own)))
+    return () if paired else tuple(filter(None, (calculate_alone(view.network_state, one) for one in own)))
 
 
 def _try_adoption(view: StoreReader, half: TradeSide, change: Draft) -> AgreedTrade | None:

@@ -9,10 +9,11 @@ from adapters.clock import current_time
 from canonical.amounts import total
 from canonical.release.tariff_departures import TariffComparison, compare_with_tariff
 from node.consortium.setup.page_settings import Act
+from node.pipeline.terms.tariff_amounts import calculate_alone, find_signed_tariff
 from node.pipeline.trade_view.dry_run import try_messages
 from node.reporting.breaks.open_trade_reader import read_open_trade
 from node.reporting.breaks.reasons import CHARGES, CauseFinding, classify_cause, is_wrong
-from node.reporting.breaks.signed_tariff import calculate_alone, calculate_by_tariff, find_signed_tariff
+from node.reporting.breaks.signed_tariff import calculate_by_tariff
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
@@ -73,7 +74,7 @@ def _list_departures(
         any_price = run.agrees and not state.waits  # it must not show whether typed figures are withheld ones
         compared = list(compare_with_tariff(funds, calculation, any_price=any_price))
     else:  # such as the first of several single confirmations
-        alone = ((one.funds, calculate_alone(view, one)) for one in messages)
+        alone = ((one.funds, calculate_alone(view.network_state, one)) for one in messages)
         compared = [one for funds, found in alone if found for one in compare_with_tariff(funds, found)]
     return tuple(one for one in compared if one.departs)
 

@@ -67,6 +67,7 @@ from node.pipeline.inbound.steps.rewrite_types import (
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
+from node.pipeline.inbound.steps.unchecked_amounts import check_accepted_amounts
 from node.pipeline.inbound.steps.voided_allocations import succeed_voided
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
@@ -156,6 +157,11 @@ def _add_implied_block(sent: RewriteContext, submission: Submission) -> RewriteR
     # Other formats link to an order or a notice; without any link, only the quantity can pair them.
     may_lack_one = sent.client.format.names_blocks_alike or not getattr(submission.messages[0], "links", ())
     return with_implied_block(sent.connection, submission) if may_lack_one else submission
+
+
+def _check_accepted_amounts(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    state = sent.parser.directory.state
+    return check_accepted_amounts(sent.connection, state, sent.client, submission) or submission
 
 
 def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -297,6 +303,13 @@ REWRITES: Final = (
             "add_affirmed_accounts": "It needs the number that the line has in the broker's message.",
             "check_funds_held": "It finds the fund by the number in the broker's message too.",
         },
+    ),
+    Rewrite(
+        "check_accepted_amounts",
+        "Reject a system's acceptance of another net amount than its firm's, or of an unsigned commission.",
+        _check_accepted_amounts,
+        when=(Trait.PARTY,),
+        after={"add_affirmed_accounts": "The affirmation of one fund accepts only that fund's amounts."},
     ),
     Rewrite(
         "combine_consent",

@@ -49,3 +49,13 @@ def test_a_gross_amount_follows_from_the_price_or_the_funds(block, gross, accoun
     problems = item.answer.problems if hasattr(item, "answer") else ()
     found = [(one.field, "quantity and price give" in one.text) for one in problems]
     assert found == ([] if passes else [("381", True)]), problems
+
+
+@pytest.mark.parametrize(("net", "passes"), [("50270", True), ("50279", False)])
+def test_a_net_amount_is_the_sum_of_the_accounts_whatever_the_gross_amount(net, passes):
+    text = f"35=J|70=J1|71=0|54=1|{SHARE}|381=50259|118={net}|75=20261113|64=20261117|"
+    text += f"453=1|448=BRKAJPJT|447=B|452=1|{NETS}|"
+    sender = build_client(client("fix"), network(), "YKJOJPJT")
+    [item] = MessageParser(MasterDataIndex(network())).items(sender, "a" * 64, fix_bytes(text))
+    problems = item.answer.problems if hasattr(item, "answer") else ()
+    assert [one.field for one in problems] == ([] if passes else ["118"])
