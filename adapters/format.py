@@ -287,6 +287,10 @@ class FormatSettings(BaseModel):
         """Return an order-handling message's id, and the fields that its rejection repeats; else None."""
         return None
 
+    def read_order_size(self, message: NativeMessage) -> str:  # noqa: ARG002 - as above
+        """Return the quantity of the only order that a message books, as stated; empty if there is none."""
+        return ""
+
     def read_reject(self, message: NativeMessage) -> ClientReject | None:  # noqa: ARG002 - most have none
         """Read a client's reject of a message from the node; None for any other message."""
         return None

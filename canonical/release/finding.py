@@ -22,6 +22,7 @@ CLOSED_DAY: Final = "closed_day"  # the market is closed on the settlement date
 LATE_RELEASE: Final = "late_release"  # its owner may have instructed the trade by hand already
 CONFLICT: Final = "conflict"  # a firm's own message contradicts the trade: see canonical.journal
 OWN_TERMS: Final = "own_terms"  # a variant: an affirmation has overruled the firm's own side or security
+THEIR_OUTDATED_SSI: Final = "their_outdated_ssi"  # a variant: the counterparty's SSI has changed
 
 
 class Supplier(Term):
@@ -68,9 +69,14 @@ class Finding(Canonical):
         return self.code in (DUPLICATE, UNAPPROVED, CLOSED_DAY, LATE_RELEASE, CONFLICT)
 
     @property
+    def rests_on_notes(self) -> bool:
+        """Whether a note on the ledger can end it."""
+        return self.needs_clearance or ("variant", THEIR_OUTDATED_SSI) in self.values
+
+    @property
     def is_wait(self) -> bool:
         """Whether it is part of the firms' daily work, and so needs no alarm."""
-        return self.is_of_position or self.needs_clearance or self.code == OWN_REQUEST
+        return self.is_of_position or self.rests_on_notes or self.code == OWN_REQUEST
 
 
 def build_finding(code: str, supplier: Supplier, /, **values: str) -> Finding:

@@ -144,7 +144,7 @@ def _draft_and_prove(
     with given.import_lists():
         drop_drafted(new.folder, new.firm.lei, banks)
         new.save(mark_as_blotter(draft) if options.is_blotter else draft, data.proposals, tariffs)
-        given.draft_custodians(data)
+        given.draft_custodians(data, draft)
         if draft.mappings.get(INBOUND_FILE) == "":
             draft = add_table_mapping(new, draft, options)
         exit_on_questions(new.files.name, new.questions, new.screen)

@@ -12,6 +12,7 @@ from node.cli.client_addition import Addition
 from node.cli.client_screen import Rank
 from node.cli.securities import run_import
 from node.consortium.setup.cards import SetupError
+from node.onboarding.new_client.client_files import NewClient
 from node.onboarding.new_client.firm_custodians import draft_custodians
 from node.operations.enrolment.first_data import FirmLists, FirstData, propose_first_data
 from node.operations.enrolment.handover import FileKind, HandoverFolder
@@ -136,12 +137,18 @@ class FirmFiles:
             Rank.CHECK, *(f"{path.name}: {one}" for one in (*report.errors, *report.warnings)[:_NAMES_SHOWN])
         )
 
-    def draft_custodians(self, data: FirstData) -> None:
-        """Draft the banks in a folder's SSIs. With options alone, `--custodian` adds each."""
+    def draft_custodians(self, data: FirstData, draft: NewClient) -> None:
+        """Draft the banks in a folder's SSIs, and name in the firm's draft those that it instructs itself.
+
+        With options alone, `--custodian` adds each.
+        """
         new = self._new
         if self._has_folder and new.needs_request:
             answers = draft_custodians(new.folder, new.files.name, new.firm, data.ssis, new.questions)
             new.screen.add(Rank.VERDICT, *_describe_custodians(answers))
+            if own_banks := [bank for bank, answer in answers.items() if answer == "no"]:
+                draft.settings["instructs_itself"] = own_banks
+                new.files.save(draft)
 
 
 def _describe_custodians(answers: Mapping[str, str]) -> Iterator[str]:
@@ -151,5 +158,4 @@ def _describe_custodians(answers: Mapping[str, str]) -> Iterator[str]:
     if "" in banks:
         yield f"Custodians, activated only once the firm confirms that it stops instructing them: {banks['']}"
     if "no" in banks:
-        held = " Their instructions here are held until it dismisses them." if "yes" in banks else ""
-        yield f"Check: the firm goes on instructing {banks['no']} itself.{held}"
+        yield f"Check: the firm goes on instructing {banks['no']} itself."

@@ -117,5 +117,8 @@ def test_a_bank_that_the_firm_keeps_is_no_obstacle_for_its_counterparty(tmp_path
     add("manager")
     code, broker = add("broker")
     manager = yakujo("client", "add", "manager", "sp1", "--institution", MANAGER).stdout
-    assert "TRSTJPJT, which is not connected" in " ".join(manager.split())
+    assert "is held" not in " ".join(manager.split())
+    assert (
+        "TRSTJPJT" in Path("sp1/onboarding/manager.toml").read_text("utf-8").partition("instructs_itself")[2]
+    )
     assert (code, "TRSTJPJT" in broker) == (0, False), broker

@@ -152,6 +152,12 @@ class FixSettings(FormatSettings):
         name = texts.get(tag) or texts.get("11") or texts.get("37", "")
         return name, {tag: texts[tag] for tag in _ECHOED if tag in texts}
 
+    @override
+    def read_order_size(self, message: NativeMessage) -> str:
+        orders = message.fields.get("73")  # NoOrders, with OrderQty
+        size = orders[0].get("38") if isinstance(orders, list) and len(orders) == 1 else None
+        return size if isinstance(size, str) else ""
+
     @staticmethod
     @override
     def draft_settings(samples: Sequence[bytes]) -> tuple[dict[str, Any], list[str]]:

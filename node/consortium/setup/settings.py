@@ -165,6 +165,7 @@ class ClientSettings(SettingsModel):
     counterparties: the LEI or BIC for each code by which this client names a counterparty.
     affirmations: whether affirming or consenting to other figures than the firm's own holds the trade
     ("automatic") or accepts them ("deliberate").
+    instructs_itself: the BICs of the banks that a party instructs itself, unless they are connected.
     dialect: its own codes and statuses in answers and copies. reading: what its standard messages mean.
     blotter: its files are the firm's books, which are compared with its trades and never booked.
     further_firms: a custodian settles for these too, through the same link. safekeeping_accounts: the firm's
@@ -187,6 +188,7 @@ class ClientSettings(SettingsModel):
     affirmations: Annotated[
         Literal["automatic", "deliberate"], Field(exclude_if=lambda one: one == "automatic")
     ] = "automatic"
+    instructs_itself: Annotated[tuple[Bic, ...], Field(exclude_if=lambda one: not one)] = ()
     backup: bool = False
     drop_copy: bool | Literal["agreed"] = False
     funds: _Accounts = ()

@@ -118,6 +118,20 @@ class PositionReader:
             if may_be_live or self._find_first(row[1]) < own:
                 yield PositionRow(*row)
 
+    def list_of_order(self, orders: str) -> list[tuple[PositionRow, Decimal]]:
+        """List one instruction and the quantity of each trade whose orders include these or are in them."""
+        query = f"""SELECT {_COLUMNS}, MAX({_MAY_BE_LIVE}),
+            json_group_array(expand(instruction) ->> 'quantity') {_OTHERS}
+            AND exposure IN ('affirmed', 'allocated', 'notified') AND orders <> ''
+            AND (instr(?3, orders) OR instr(orders, ?3))
+            AND standing NOT IN ('cancelling', 'kept') GROUP BY trade ORDER BY trade"""
+        own = self._find_first(self._own[1])
+        return [
+            (PositionRow(*row), sum(map(Decimal, json.loads(quantities)), Decimal(0)))
+            for *row, may_be_live, quantities in self._fetch(declare(query, "instruction", text=1), orders)
+            if may_be_live or self._find_first(row[1]) < own
+        ]
+
     def _find_first(self, trade: str) -> tuple[int, str]:
         """Return the ledger position of a trade's first instruction, and then its id."""
         query = "SELECT MIN(position) FROM instruction WHERE trade = ? AND institution = ?"
@@ -148,21 +162,28 @@ def has_changed_instructions(connection: sqlite3.Connection, lei: str) -> bool:
 
 
 def list_changed(
-    connection: sqlite3.Connection, lei: str, own: str, exposure: str, prices: Iterable[str]
+    connection: sqlite3.Connection,
+    lei: str,
+    own: str,
+    exposure: str,
+    prices: Iterable[str],
+    orders: Iterable[str],
 ) -> list[ChangedRow]:
-    """List such instructions of other trades than `own`, at one of these prices or without a stored one.
+    """List such instructions of other trades than `own`: at these prices or none, or of these orders.
 
     A trade's last account comes first, as in `PositionReader.find_related`.
     """
     query = f"""SELECT {_COLUMNS}, position, json_extract(expand(instruction), '$.quantity', '$.price.value',
             '$.terms.instrument.isin', '$.terms.instrument.japan_code', '$.counterparty.lei', '$.movement')
-        FROM instruction WHERE institution = ? AND trade <> ? AND exposure = ? AND price = ?
-        AND {_CHANGED}"""  # noqa: S608 - constants
-    statement, found = declare(query, "instruction"), list[ChangedRow]()
-    for stored in {"", *prices}:
-        for *row, position, terms in fetch_all(connection, statement, lei, own, str(exposure), stored):
+        FROM instruction WHERE institution = ? AND trade <> ? AND exposure = ? AND {_CHANGED}"""  # noqa: S608 - constants
+    by_price = declare(f"{query} AND price = ?", "instruction")
+    by_order = declare(f"{query} AND instr(orders, ?)", "instruction")
+    wanted = (*((by_price, one) for one in {"", *prices}), *((by_order, one) for one in orders))
+    found = set[ChangedRow]()
+    for statement, value in wanted:
+        for *row, position, terms in fetch_all(connection, statement, lei, own, str(exposure), value):
             quantity, price, isin, japan_code, *rest = json.loads(terms)
-            found.append(ChangedRow(PositionRow(*row), position, quantity, price, isin or japan_code, *rest))
+            found.add(ChangedRow(PositionRow(*row), position, quantity, price, isin or japan_code, *rest))
     return sorted(found, key=lambda one: (one.row.trade, one.row.account, one.position), reverse=True)
 
 

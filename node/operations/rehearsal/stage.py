@@ -21,6 +21,7 @@ from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.message_state import find_senders, store_origins
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.settlement.fund_status import describe_finding, list_settlement_statuses
+from node.pipeline.settlement.holds import BY_HAND
 from node.pipeline.settlement.records import find_instruction
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.pipeline.terms.security_kind import KIND
@@ -101,7 +102,7 @@ class RehearsalStage:
     def list_holds(self, lei: str, trade: str) -> Iterator[Hold]:
         """Yield why a firm's instructions for a trade are held, as by its custodians' requirements."""
         for status in list_settlement_statuses(self.run.connection, lei, trade):
-            if status.state is not State.HELD and status.hold is None:
+            if (status.state is not State.HELD and status.hold is None) or status.hold == BY_HAND:
                 continue
             findings = status.hold.list_findings() if status.hold else ()
             duplicates, banks = (

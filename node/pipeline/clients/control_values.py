@@ -2,8 +2,10 @@
 
 They stay at the sender's node, in the message's echo. node.pipeline.inbound.steps.citations compares them
 with the messages that they name, and node.pipeline.contracts.lone_amounts with the counterparty's figures.
+node.pipeline.settlement.order_budget adds up an order's trades.
 """
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal
@@ -28,6 +30,7 @@ CONTROL: Final = "@control"
 """The echo key of a message's `ControlValues`."""
 RELATED: Final = "@related"
 """The canonical place, in a mapping, of a reference that may or may not name the same trade's message."""
+_QUANTITY: Final = re.compile(r"[0-9]{1,18}(\.[0-9]{0,18})?")
 _REFUSALS: Final = "refusals"
 _PLACES: Final = ("venue", "listing_market", "market_country")
 
@@ -38,7 +41,7 @@ class ControlValues(BaseModel, frozen=True):
     cited: a new message's values in the place where a correction names its original. related: see RELATED.
     isin, side, trade_date, currency, places: as a cancellation repeats them. places: by the name in `Terms`.
     unknown_security: the code in a bust, if it identifies no security.
-    nets: an allocation's lone net amounts, by fund.
+    nets: an allocation's lone net amounts, by fund. order_size: the quantity of the order that it books.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
     """
 
@@ -51,6 +54,7 @@ class ControlValues(BaseModel, frozen=True):
     places: dict[str, str] = {}
     unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
+    order_size: Decimal | None = None
     listed: tuple[str, ...] = ()
     criticised: tuple[str, ...] = ()
 
@@ -69,8 +73,9 @@ def echo_control_values(
     parts: Sequence[NativeMessage],
     mapped: MappingResult,
     messages: Sequence[Message],
+    order_size: str,
 ) -> dict[str, str]:
-    """Return the echo of a valid message's control values; empty if it has none, as most do."""
+    """Return the echo of a valid message's control values; empty if it has none. order_size: as stated."""
     first, values = messages[0], _NONE
     if isinstance(first, Cancellation):
         values = _read_repeated_terms(directory, mapped)
@@ -80,6 +85,8 @@ def echo_control_values(
         values = _read_listed_accounts(mapping, parts)
     elif hasattr(first, "terms"):
         values = _read_statement(mapping, parts, mapped.document, first)
+        if _QUANTITY.fullmatch(order_size) and Decimal(order_size):  # zero is a filler
+            values = values.model_copy(update={"order_size": Decimal(order_size)})
     return {} if values == _NONE else {CONTROL: values.model_dump_json(exclude_defaults=True)}
 
 

@@ -323,7 +323,8 @@ class MessageParser:
             if mapping is not None and (unit := self._price_unit(mapping, parts[0], mapped)):
                 echo[PRICE_UNIT] = unit
             if mapping is not None:
-                echo |= echo_control_values(self._directory, mapping, parts, mapped, checked.messages)
+                size = client.format.read_order_size(parts[0])
+                echo |= echo_control_values(self._directory, mapping, parts, mapped, checked.messages, size)
             if OWN_CODE in mapped.document:
                 echo[OWN_CODE] = mapped.document[OWN_CODE]
             if client.dialect:

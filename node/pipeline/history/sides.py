@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from decimal import Decimal
 from typing import Any
 
+from canonical.amounts import plain
 from canonical.base import Canonical
 from canonical.contracts import RECORDS
 from canonical.contracts.facade import (
@@ -17,7 +18,6 @@ from canonical.contracts.facade import (
     Lines,
     MessageRecord,
     Messages,
-    block_values,
     change_key,
     economics_keys,
     half_key,
@@ -143,9 +143,16 @@ def list_linked_ids(connection: sqlite3.Connection, between: str, kind: LinkKind
 
 def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice) -> Iterator[Half]:
     """Yield a relationship's trade sides with the notice's security, quantity and trade date."""
-    broker, investor = message.broker.lei or "", message.investor.lei or ""
-    alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=message.terms)
-    for key in economics_keys(alike, block_values(message.block))[:1]:
+    parties = message.broker.lei or "", message.investor.lei or ""
+    return find_sides_of_quantity(connection, parties, message.terms, message.block.quantity)
+
+
+def find_sides_of_quantity(
+    connection: sqlite3.Connection, parties: tuple[str, str], terms: Terms, quantity: Decimal
+) -> Iterator[Half]:
+    """Yield the sides between a broker and an investor with this side, security, trade date and quantity."""
+    alike = Half(id="", role=Role.BROKER, broker=parties[0], investor=parties[1], opened=0, terms=terms)
+    for key in economics_keys(alike, {"quantity": plain(quantity)})[:1]:
         kept = _record(connection, key)
         for card in Index.model_validate_json(kept).cards if kept is not None else ():
             if (found := load_side(connection, half_of(card))) is not None:

@@ -465,6 +465,10 @@ class DeliveryRouter:
         clients = (one.settings for one in self._by_institution.get(lei, ()))
         return list_senders(clients, lei, with_third_parties=True)
 
+    def list_own_banks(self, lei: str) -> list[str]:
+        """Return the BICs of the banks that an institution instructs itself."""
+        return [bank for one in self._by_institution.get(lei, ()) for bank in one.settings.instructs_itself]
+
     def list_custodians(self, lei: str) -> tuple[Client, ...]:
         """Return the clients that receive an institution's settlement instructions."""
         return tuple(one for one in self._by_institution.get(lei, ()) if one.settings.instructions)

@@ -17,8 +17,9 @@ Checks that can hold an instruction:
     release_gate, party_check             the parties' own messages must prove figures, parties and conditions
     conflicts, answered_conflicts         a firm's own message contradicts the trade; the firm's answer
     position_check, rebookings,           the position rule, and the instructions that a trade may rebook
-    contested_trades
+    contested_trades, order_budget        or may double
     advance_answers                       "is this a further trade?", as answered with the affirmation
+    outdated_details                      either firm's SSI has changed since its message
     guest_details                         the details differ from a guest's approved SSI
     profile_needs, closed_days            the depository needs a missing detail; the market is closed
     late_releases                         the firm may have instructed by hand

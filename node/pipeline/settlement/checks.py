@@ -27,6 +27,7 @@ from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.guest_details import check_guest_details
 from node.pipeline.settlement.holds import InstructionHold
 from node.pipeline.settlement.late_releases import LateReleaseGuard
+from node.pipeline.settlement.outdated_details import share_outdated_details
 from node.pipeline.settlement.own_indicators import check_stamp_status, list_own_indicators
 from node.pipeline.settlement.party_check import check_parties
 from node.pipeline.settlement.position_check import PositionCheck
@@ -62,9 +63,11 @@ class InstructionChecks:
         fund = self._facts.find_fund(connection, result, account_key(instruction.account))
         asks_always = any(one.settings.ask_about_further_trades for one in custodians)
         unproven = self._facts.gate.check(connection, result, instruction)
+        parties = check_parties(connection, fund, instruction, custodians)
         findings = (
             *self.conflicts.check(connection, result, instruction.role, unproven),
-            *check_parties(connection, fund, instruction, custodians),
+            *parties,
+            *share_outdated_details(connection, result, fund, instruction, parties),
             *check_guest_details(connection, fund, instruction),
             *check_needs(instruction, custodians),
             *check_stamp_status(connection, instruction, fund.annotations if fund else ()),
@@ -126,7 +129,7 @@ class BasisReader:
             values = dict(one.values)
             if "deal" in values:
                 facts.append(self._deal(values["deal"]).position)
-            if one.needs_clearance:
+            if one.rests_on_notes:
                 facts += (self._answers(trade), self._answers(values.get("trade", trade)))
             if one.is_of_position:
                 facts.append(self._other(values.get("reference", ""), values.get("trade", "")))

@@ -7,18 +7,26 @@ from canonical.release.finding import Supplier, build_finding
 from canonical.settlement.instruction import SettlementInstruction
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
-from node.pipeline.funds.custodians import has_distinct_bics, select_by_bank, select_holders
-from node.pipeline.settlement.holds import HoldReason, InstructionHold
+from node.pipeline.funds.custodians import BIC_OF_BANK, has_distinct_bics, select_by_bank, select_holders
+from node.pipeline.settlement.holds import BY_HAND, HoldReason, InstructionHold
 from node.pipeline.ssis.ssi_routing import find_approved_bank
 
 FUNDS_MAX = 10  # funds listed in one message
 
 
 def choose_unrouted_hold(
-    connection: sqlite3.Connection, holders: Sequence[ClientSettings], instruction: SettlementInstruction
+    connection: sqlite3.Connection,
+    holders: Sequence[ClientSettings],
+    instruction: SettlementInstruction,
+    own_banks: Iterable[str] = (),
 ) -> InstructionHold:
-    """Return the hold of a new instruction without a receiver. holders: those that may hold its fund."""
+    """Return the hold of a new instruction without a receiver. holders: those that may hold its fund.
+
+    own_banks: those that the firm has said it instructs itself.
+    """
     bank, owner = find_approved_bank(connection, instruction), Supplier(instruction.role.value)
+    if bank is not None and any(bank[:BIC_OF_BANK] == one[:BIC_OF_BANK] for one in own_banks):
+        return BY_HAND
     # Only the operator can help if no file covers the fund, or if no SSI could single one out.
     if not holders or not all(one.bic for one in holders) or select_by_bank(holders, bank):
         return InstructionHold(HoldReason.NO_CUSTODIAN)

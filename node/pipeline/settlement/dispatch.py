@@ -317,7 +317,8 @@ class InstructionDispatcher:
             if may_be_known or self._deliveries.is_restoring() or message.function is not Function.NEW:
                 return InstructionHold(HoldReason.NO_CUSTODIAN)
             holders = [one.settings for one in self._deliveries.list_holders(connection, message)]
-            return choose_unrouted_hold(connection, holders, message)
+            own_banks = self._deliveries.list_own_banks(message.owner.lei or "")
+            return choose_unrouted_hold(connection, holders, message, own_banks)
         ready = self._prepare(connection, result, message, custodians)
         if isinstance(ready, InstructionHold):
             return ready

@@ -407,7 +407,7 @@ class SettlementInstructor:
             case Task.TAKE_OVER:
                 return self._take_over(connection, lei)
             case Task.REVIEW:
-                return review_sent(connection, detail)
+                return review_sent(connection, self._network_state.now, self._deliveries.sp, detail)
         return instruction_table.count_funds(connection, lei, subject)
 
     def _take_over(self, connection: sqlite3.Connection, lei: str) -> int:

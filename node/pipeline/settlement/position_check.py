@@ -85,6 +85,7 @@ from node.pipeline.settlement.final_results import (
 )
 from node.pipeline.settlement.holds import find_hold
 from node.pipeline.settlement.manual_funds import list_manual_funds
+from node.pipeline.settlement.order_budget import iter_beyond_order
 from node.pipeline.settlement.rebookings import Figures, RebookingFinder, list_figures
 from node.pipeline.settlement.records import load_instructions
 from node.pipeline.trade_notes.clearance import (
@@ -146,14 +147,14 @@ class PositionCheck:
         funds = self._list_funds(result)
         others = PositionReader(connection, new.reference, funds)
         manual = self._list_manual(connection, others.key, result.trade, funds)
-        rebooked = RebookingFinder(
-            connection, result.trade, new, partial(self._load_figures, connection, result)
-        )
+        read_proof = cache(partial(self._read_proof, connection, result.trade))
+        load_figures = partial(self._load_figures, connection, result)
+        rebooked = RebookingFinder(connection, result.trade, new, load_figures, lambda: read_proof().orders)
         # A trade that is alone in its position, and rebooks nothing, cannot double another.
         if others.is_empty() and not manual and not rebooked.has_candidates():
             return []
 
-        proof = self._read_proof(connection, result.trade)
+        proof = read_proof()
 
         @cache
         def can_pass(trade: str) -> bool:
@@ -181,7 +182,8 @@ class PositionCheck:
         )
         # No proof counts beside a trade that a firm has tried in vain to cancel: this may be its rebooking.
         contested = iter_contested(connection, self._network_state, result, new, funds)
-        for role, other in chain(unproved, contested):
+        beyond = iter_beyond_order(connection, result, new.role, others, proof.orders)
+        for role, other in chain(unproved, contested, beyond):
             if finding := self._ask_about(connection, result, new, role, other):
                 return [finding]
         return []
@@ -218,8 +220,7 @@ class PositionCheck:
         for trade in sorted(others.list_unassessed() | rebooked.list_unassessed()):
             self._assess(connection, lei, trade)
         while last := (
-            others.find_related(Exposure.CHANGING, orders, cleared, passed)
-            or rebooked.find_rebooked(orders, cleared)
+            others.find_related(Exposure.CHANGING, orders, cleared, passed) or rebooked.find_rebooked(cleared)
         ):
             if self._assess(connection, lei, last.trade)[last.reference] is Exposure.CHANGING:
                 # The other trade's current instructions count as standing. Its outdated ones come up again.

@@ -9,6 +9,7 @@ from pydantic import BaseModel
 
 from canonical.settlement.next_step import Standing
 from canonical.settlement.standing_details import StandingDetail
+from node.consortium.network.network_file import Network
 from node.core.store.due_marks import DueWork, Task
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -17,6 +18,7 @@ from node.pipeline.settlement.contradictions import Contradiction, differs_from_
 from node.pipeline.settlement.due_work import DueWorkQueue
 from node.pipeline.settlement.records import WAS_SENT, find_instruction
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
+from node.pipeline.settlement.withdrawals import withdraw_queued
 from node.pipeline.ssis.ssi import SsiUpdate, find_ssis
 
 _YET_TO_SETTLE: Final = """FROM instruction WHERE institution = ?1 AND standing = 'instructed'
@@ -57,8 +59,11 @@ def review_ssi_change(
     return [trade for _, trade, _, was_sent in rows if not was_sent]
 
 
-def review_sent(connection: sqlite3.Connection, detail: str) -> int:
-    """Mark the instructions of a due review that their SSIs now contradict; return the review's size."""
+def review_sent(connection: sqlite3.Connection, network: Network, sp: str, detail: str) -> int:
+    """Mark the instructions of a due review that their SSIs now contradict; return the review's size.
+
+    One that is still in provider `sp`'s queue is withdrawn at once, so that the counterparty's waits too.
+    """
     review = _Review.model_validate_json(detail)
     for reference in review.references:
         record = find_instruction(connection, reference)
@@ -69,7 +74,10 @@ def review_sent(connection: sqlite3.Connection, detail: str) -> int:
             continue
         # The present SSI decides, because a later change may have been reviewed first.
         ssi = choose_ssi(find_ssis(connection, record.institution, sent.account.code), sent)
-        mark_contradicted(connection, reference, Contradiction.SSI, applies=differs_from_ssi(sent, ssi))
+        differs = differs_from_ssi(sent, ssi)
+        mark_contradicted(connection, reference, Contradiction.SSI, applies=differs)
+        if differs:
+            withdraw_queued(connection, network, sp, record)
     return len(review.references)
 
 

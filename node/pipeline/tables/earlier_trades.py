@@ -13,7 +13,7 @@ from canonical.message import Cancellation, Message
 from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import RowIdentity
+from node.pipeline.tables.identity import SIBLINGS_MAX, RowIdentity
 from node.pipeline.tables.outdated_versions import is_outdated_cancellation, is_outdated_trade, was_skipped
 from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
@@ -251,7 +251,13 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
 
 
 def _is_with_other_counterparty(sent: SentTrades, number: str) -> bool:
-    return any(one.find_current(number) for one, _ in sent.iter_other_counterparties(number))
+    return any(_iter_elsewhere(sent, number))
+
+
+def _iter_elsewhere(sent: SentTrades, number: str) -> Iterator[TradeFigures]:
+    """Yield the trades that are in force under a number with other counterparties."""
+    found = (one.find_current(number) for one, _ in sent.iter_other_counterparties(number))
+    return (one.figures for one in found if one)
 
 
 def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
@@ -294,6 +300,9 @@ def _classify_first_booking(sent: SentTrades, rows: RowIdentity, reference: str)
     if rows.is_numbered and may_be_change and _is_with_other_counterparty(sent, reference):
         mark = Mark.STATE if rows.is_restated else Mark.AMEND
         return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": reference})
+    # A firm may number trades for each counterparty, but then two with one number have other funds or terms.
+    if rows.is_numbered and any(map(rows.figures.has_shares_of, _iter_elsewhere(sent, reference))):
+        return Verdict(Mark.NEW, Fit.OTHER_COUNTERPARTY, details={"stated": reference})
     return _classify_new(sent, rows)
 
 
@@ -307,10 +316,28 @@ def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
     versions = (own, *rows.history[:1]) if sent.is_upload or not rows.is_numbered else ()
     found = _distinct(one for each in versions for one in sent.search(each, each.overlaps))
     found = [one for one in found if not rows.is_numbered or UNNUMBERED.fullmatch(one.reference)]
+    if changed := _find_changed_in_place(sent, rows):
+        return Verdict(Mark.NEW, Fit.OVERLAPS, changed)
     if not (found := _without_siblings(sent, rows, found)):
         return Verdict(Mark.NEW, Fit.UNSENT)
     repeated = [one for one in found if any(each.may_repeat(one.figures) for each in versions)]
     return Verdict(Mark.NEW, Fit.OVERLAPS if repeated else Fit.RESEMBLES, repeated or found)
+
+
+def _find_changed_in_place(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
+    """Find a trade with the rows' shares that their file has dropped, although it repeats others of its file.
+
+    The later file states the total, so the rows are that trade at other figures, and no further one.
+    """
+    # Beyond that limit, the file may list the trade without the rows knowing it.
+    if not rows.neighbours or rows.is_change or len(rows.siblings) >= SIBLINGS_MAX - 1:
+        return []
+    equal = _without_siblings(sent, rows, sent.list_equal_shares(rows.figures))
+    return [
+        one
+        for one in equal
+        if any(set(rows.neighbours) & set(old.neighbours) for old in sent.iter_identities(one))
+    ]
 
 
 def _without_siblings(sent: SentTrades, rows: RowIdentity, trades: list[SentTrade]) -> list[SentTrade]:

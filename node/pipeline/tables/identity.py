@@ -30,6 +30,7 @@ from node.pipeline.tables.unread import AMEND, CANCEL, iter_unread_cells
 IDENTITY: Final = "@identity"
 """The echo key of a RowIdentity."""
 SIBLINGS_MAX: Final = 100
+_NEIGHBOURS: Final = 3
 _WORD: Final = re.compile(r"[A-Za-z0-9]+(?:[-_/.:][A-Za-z0-9]+)*")
 _REFERENCE: Final = re.compile(r"(?!\d{1,2}$)\S{2,64}")  # shorter numbers are counters and codes
 
@@ -56,6 +57,7 @@ class RowIdentity(BaseModel):
     is_unclear: the file leaves open whether its cancellation comes before or after its new rows.
     is_superseded: a later row with another number makes these rows void.
     siblings: the references of the file's similar trades without a number; equal_count: the equal ones.
+    neighbours: those of the file's first other trades without one. Two files that share one overlap.
     mentions: unread words that may be references, with their headings.
     changes: the changes in a link's file that these rows may rebook.
     short_changes: those that state too little to tell. The trades that they name must show it.
@@ -80,6 +82,7 @@ class RowIdentity(BaseModel):
     has_errors: bool = False
     siblings: tuple[str, ...] = ()
     equal_count: int = 0
+    neighbours: tuple[str, ...] = ()
     mentions: dict[str, str] = {}
     changes: tuple[FileChange, ...] = ()
     short_changes: tuple[FileChange, ...] = ()
@@ -125,9 +128,12 @@ def identify_drafts(layout: Layout, drafts: Sequence[Draft]) -> dict[int, RowIde
     by_line = {draft.line: draft for draft in drafts}
     by_key = defaultdict[object, deque[Draft]](lambda: deque(maxlen=SIBLINGS_MAX))
     isins = {draft.reference: draft.terms.get(SECURITY, "") for draft in drafts if REFERENCE in draft.terms}
+    first = [one.reference for one in drafts if not found[one.line].is_numbered][:_NEIGHBOURS]
     for draft in drafts:
         layout.form.line = draft.line
         rows = found[draft.line]
+        if not rows.is_numbered:
+            rows.neighbours = tuple(one for one in first if one != draft.reference)
         keys = _list_keys(draft, rows)
         above = [other for key in keys for other in reversed(by_key[key]) if not other.successor]
         if old := by_line.get(draft.follows) or _find_predecessor(draft, above, found):

@@ -4,6 +4,7 @@ import json
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from datetime import date
 from decimal import Decimal
 from functools import cached_property
 
@@ -20,6 +21,7 @@ from node.pipeline.history.own_references import find_accepted
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
     find_sides_of_day,
+    find_sides_of_quantity,
     list_messages_in_force,
     list_superseded,
 )
@@ -90,14 +92,17 @@ class SentTrades:
 
     def list_skipped(self, version: SentTrade) -> list[TradeFigures]:
         """List the earlier versions that stood above one in a link's file."""
+        return [old for one in self.iter_identities(version) for old in one.history if old.quantity]
+
+    def iter_identities(self, version: SentTrade) -> Iterator[RowIdentity]:
+        """Yield what is known of the rows from which a version was sent."""
         records = resolve_sent(self.connection, self.own.lei, version.reference).list_accepted(
             version.messages[0]
         )
         echoes = (
             echo for one in records[:1] for _, echo in find_senders(self.connection, one.source.raw).values()
         )
-        stored = (json.loads(one).get(IDENTITY, "{}") for one in echoes)
-        return [old for one in stored for old in RowIdentity.model_validate_json(one).history if old.quantity]
+        return (RowIdentity.model_validate_json(json.loads(one).get(IDENTITY, "{}")) for one in echoes)
 
     def find_current(self, number: str) -> SentTrade | None:
         """Return the latest version of a trade, also under another number; None if it is cancelled."""
@@ -192,19 +197,37 @@ class SentTrades:
         current = (one for one in map(self.follow, candidates) if one and wanted(one.figures))
         return list({one.reference: one for one in current}.values())
 
-    def _iter_stored(self, figures: TradeFigures) -> Iterator[Messages]:
-        if (day := figures.trade_date) is None:
-            return
+    def list_equal_shares(self, figures: TradeFigures) -> list[SentTrade]:
+        """List the current versions of the trades on the ledger with some figures' shares, at any price."""
+        if figures.trade_date is None or figures.quantity is None:
+            return []
+        sides = find_sides_of_quantity(
+            self.connection, *self._locate(figures, figures.trade_date), figures.quantity
+        )
+        stored = (self.read(self._list_in_force(one)) for one in sides if one.role is self.own.role)
+        current = (self.follow(one) for one in stored if one)
+        return [one for one in current if one and figures.has_shares_of(one.figures)]
+
+    def _locate(self, figures: TradeFigures, day: date) -> tuple[tuple[str, str], Terms]:
+        """Return broker and investor, and the terms by which the matching indexes some figures' trades."""
         lei, other = self.own.lei, self.counterparty
-        parties = (lei, other) if self.own.role is Role.BROKER else (other, lei)
         security = Instrument(isin=figures.isin)
         terms = Terms(side=Side(figures.side), instrument=security, trade_date=day, settlement_date=day)
+        return (lei, other) if self.own.role is Role.BROKER else (other, lei), terms
+
+    def _list_in_force(self, side: Half) -> Messages:
+        return tuple(one for _, part in list_messages_in_force(self.connection, side) for one in part)
+
+    def _iter_stored(self, figures: TradeFigures) -> Iterator[Messages]:
+        if figures.trade_date is None:
+            return
+        parties, terms = self._locate(figures, figures.trade_date)
         # An upload reads a position once. A link reads it for each trade, and needs only possible repeats.
         price, unit = figures.price, Decimal(1).scaleb(-MINOR_UNITS.get(figures.currency, 0))
         prices = (price - unit, price + unit) if price and not self.is_upload else None
         for side in find_sides_of_day(self.connection, parties, terms, prices, figures.order):
             if side.role is self.own.role:
-                yield tuple(one for _, part in list_messages_in_force(self.connection, side) for one in part)
+                yield self._list_in_force(side)
             own = (one for one in list_drafts(self.connection, side.id) if one.by is self.own.role)
             yield from (one.messages for draft in own for one in draft.requests)
 

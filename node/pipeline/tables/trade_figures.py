@@ -162,6 +162,12 @@ class TradeFigures(BaseModel, frozen=True):
             for code, share in self.funds.items()
         )
 
+    def has_shares_of(self, other: Self) -> bool:
+        """Tell whether two trades have the same quantities in the same position, and no different orders."""
+        own, theirs = ({code: one.quantity for code, one in each.funds.items()} for each in (self, other))
+        is_equal = (self.position, self.quantity, own) == (other.position, other.quantity, theirs)
+        return is_equal and _agree(self.order, other.order)
+
     def has_other_ids(self, other: Self) -> bool:
         """Tell whether order or allocation IDs show that another trade is not this one."""
         return not (_agree(self.order, other.order) and _agree(self.allocation_ids, other.allocation_ids))

@@ -104,6 +104,8 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "Many systems correct a trade by cancelling it and booking it again."),
         (Mark.NEW,    Fit.GROWN,          Relation.CORRECTS,      "",
             "An earlier file may have ended after any fund's row."),
+        (Mark.NEW,    Fit.OTHER_COUNTERPARTY, Relation.INVALID,   "change_of_counterparty",
+            "With the same security, day, funds and quantities it has moved, and would settle with both."),
 
         (Mark.STATE,  Fit.UNSENT,         Relation.NEW,           "",
             "The first statement of a row books it."),

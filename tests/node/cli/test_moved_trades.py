@@ -51,8 +51,9 @@ def links(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str, s
             for one in STATES[:3]
             for remedy in ("-A | =B", "-A +B", "=B -A", "-A ~B | -A ~B")
         ),
-        *((one, "+A | +B | =A | =B", "AB", "") for one in STATES if one != "row"),
-        ("0.6.0", "=A | =B", "AB", ""),
+        *((one, "+A | +B | =A | =B", "AB", "") for one in STATES if one not in ("row", "number")),
+        ("number", "+A | +B", "A", MOVED),
+        ("0.6.0", "=A | =B", "A", MOVED),
         ("0.6.0", "+A | ~B", "A", "No trade with this counterparty"),
     ],
 )
@@ -65,6 +66,43 @@ def test_a_trade_moves_only_by_cancelling_and_rebooking(links, layout, files, br
         told = link.take_rejections()
         assert sorted(side.broker for side, _ in list_sides(link)) == [BROKERS[one] for one in brokers], told
         assert rejection in told if rejection else not told, told
+
+
+@pytest.mark.parametrize("other", ["Buy,F1,500", "Buy,F2,600", "Sell,F1,600"])
+def test_two_counterparties_may_have_different_trades_under_one_number(links, other):
+    with links(*LAYOUTS["number"][:2]).restart() as link:
+        assert link.send(write_rows("Ref", "T1,NEW,{A},Buy,F1,600"))
+        agree_to_all(link)
+        assert link.send(write_rows("Ref", "T1,NEW,{B}," + other))
+
+
+@pytest.mark.parametrize(
+    ("second", "is_booked"),
+    [
+        (("F2,300,1000", "F1,600,1001"), False),
+        (("F1,600,1001", "F2,300,1000"), False),
+        (("F2,300,1000", "F1,600,1000", "F1,600,1001"), True),
+        (("F2,300,1000", "F1,500,1001"), True),
+        (("F2,400,1002", "F1,600,1001"), True),
+        (("F1,600,1001",), True),
+    ],
+    ids=["in place", "and moved", "a further slice", "another quantity", "another file", "a file of its own"],
+)
+def test_a_file_that_comes_again_books_no_repriced_row_on_top(tmp_path, second, is_booked):
+    def write_file(*rows: str) -> bytes:
+        lines = (
+            f"{BROKERS['A']},{'Sell' if 'F2' in one else 'Buy'},{one},JP3633400001,2026-11-20,2026-11-25"
+            for one in rows
+        )
+        return "\n".join(("Broker,Side,Fund,Qty,Price,ISIN,Trade Date,Settlement Date", *lines, "")).encode()
+
+    first = write_file("F2,300,1000", "F1,600,1000")
+    with add(tmp_path, write_file("F1,600,1000")) as link:
+        assert len(link.send(first)) == 2
+        agree_to_all(link)
+        link.send(write_file(*second))
+        prices = [one.block.price.value for _, messages in list_sides(link) for one in messages[:1]]
+        assert (1001 in prices) is is_booked, link.take_rejections()
 
 
 def write_rows(headings: str, *rows: str) -> bytes:

@@ -91,12 +91,13 @@ async def open_desks(
     own_figures_first: bool = False,
     confirm_by_acceptance: bool = False,
     plan: dict | None = None,
+    terms: dict | None = None,
     **custodian,
 ) -> AsyncIterator[Desks]:
-    """Run the node. plan: what differs in the network. custodian: further settings of the manager's."""
+    """Run the node. plan, terms: what differs in network and rules. custodian: the manager's settings."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED, has_ssis=has_ssis)
     agreeing = {"own_figures_first": own_figures_first, "confirm_by_acceptance": confirm_by_acceptance}
-    node, rules = scene.sp1, {"agreeing": agreeing}
+    node, rules = scene.sp1, {"agreeing": agreeing, **(terms or {})}
     plan = {"replicas": 1, "calendars": [HOLIDAYS], **(plan or {})}
     node.network = founded(SERVED, contract, also=tuple(BLOCK.funds), plan=plan, **rules)
     reads = {"MT548": "MT548"}

@@ -9,8 +9,8 @@ from scenes.messages.one_fund_trade import allocation, report
 from scenes.nodes.instructing_node import build_scene as one_node
 from scenes.nodes.instructing_node import send as send_canonical
 from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import INVESTOR, founded
-from scenes.nodes.scene import Scene, in_folder, running
+from scenes.nodes.network_setup import BROKER, INVESTOR, founded
+from scenes.nodes.scene import Scene, in_folder, running, until
 from scenes.settlement.custodians import custodian_settings
 from scenes.settlement.instructed_custodians import list_sent_to, settled
 from scenes.trading.amended_trades import figures
@@ -42,11 +42,14 @@ def fields_of(raw: bytes) -> list[tuple[str, ...]]:
     return [tuple(one.split("=")) for one in raw.decode().split("\x01")[2:-2]]
 
 
+def postpone(raw: bytes) -> bytes:
+    """Give a message a settlement date that is yet to come."""
+    return fix(*((tag, "20991125" if tag == "64" else value) for tag, value in fields_of(raw)))
+
+
 async def send(scene: Scene, sp: str, raw: bytes):
-    """Send a message, with a settlement date that is yet to come."""
     await scene.settled()
-    fields = ((tag, "20991125" if tag == "64" else value) for tag, value in fields_of(raw))
-    await scene.nodes[sp].arrives("broker" if sp == "sp1" else "fix", fix(*fields))
+    await scene.nodes[sp].arrives("broker" if sp == "sp1" else "fix", postpone(raw))
     await scene.settled()
 
 
@@ -112,6 +115,41 @@ async def test_the_parts_of_a_fund_must_name_one_account(tmp_path: Path, second:
         await send(scene, "sp2", in_two_parts(allocation, CHAIN, CHAIN.replace("A1", second)))
         await send(scene, "sp1", in_two_parts(report, BROKERS, BROKERS))
         assert list_sent_to(scene.sp2, "custodian") == sent
+
+
+@pytest.mark.parametrize("end", ["correction", "former SSI"])
+async def test_the_counterparty_waits_too_if_an_ssi_changes_while_the_links_are_down(
+    tmp_path: Path, end: str
+):
+    scene = build_scene(tmp_path)
+    scene.sp1.clients = (*scene.sp1.clients, custodian_settings("mt", {}, institution=BROKER))
+    async with running(scene):
+        await scene.settled()
+        await approve(scene, "A1")
+        scene.sp1.link.away, scene.sp2.link.away = {"custodian"}, {"custodian"}
+        await scene.sp2.arrives("fix", postpone(allocation("6=2", NET)))
+        await scene.sp1.arrives("broker", postpone(report("6=2", f"{NET}|{BROKERS}|801=1|785=B1|786=10")))
+        queued = "SELECT 1 FROM delivery WHERE status = 'new instruction'"
+        await until(lambda: scene.sp1.rows(queued) and scene.sp2.rows(queued))
+        change = await proposed(scene.sp2, TANAKA, own={"agent": "CUSTJPJT", "account": "A2"})
+        await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
+        await until(
+            lambda: scene.sp1.rows("SELECT 1 FROM clearance WHERE note ->> 'question' = 'outdated_ssi'")
+        )
+        scene.sp1.link.away, scene.sp2.link.away = set(), set()
+        await scene.settled()
+        assert count_delivered(scene) == [0, 0]
+        assert "their_outdated_ssi" in str(scene.sp1.rows("SELECT * FROM hold"))
+        if end == "correction":
+            await send(scene, "sp2", allocation("6=2", NET, head="70=J2|71=1|72=J1|796=1|626=1"))
+            await send(scene, "sp1", fix(("35", "P"), ("70", "J2"), ("60", "20261120-06:31:00"), ("87", "0")))
+        else:
+            await approve(scene, "A1")
+        assert count_delivered(scene) == [1, 1]
+
+
+def count_delivered(scene: Scene) -> list[int]:
+    return [sum(one.client == "custodian" for one in node.link.sent) for node in (scene.sp1, scene.sp2)]
 
 
 @pytest.mark.parametrize("stated", ["", CHAIN])

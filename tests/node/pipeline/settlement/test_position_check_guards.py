@@ -196,6 +196,20 @@ SONY = Instrument(isin="JP3435000009")
         ),
         "another security": ("cancelling", {}, {"security": SONY}, False),
         "another security of the order": ("cancelling", {}, {"security": SONY, "orders": "c1"}, True),
+        "another price": ("cancelling", {}, {"price": "1001"}, False),
+        "another price of the order": ("cancelling", {}, {"price": "1001", "orders": "c1"}, True),
+        "the same with another quantity": (
+            "cancelling",
+            {},
+            {"price": "1001", "orders": "c1", "quantity": 5},
+            False,
+        ),
+        "the same in another security": (
+            "cancelling",
+            {},
+            {"price": "1001", "orders": "c1", "security": SONY},
+            False,
+        ),
         "a kept instruction": ("kept", {}, {}, True),
         "kept and cleared": ("kept", {}, {"is_cleared": True}, False),
         "cleared, but not kept": ("cancelling", {}, {"is_cleared": True}, True),
@@ -205,11 +219,12 @@ def test_a_trade_may_rebook_a_changing_instruction(facts, changes, arguments, is
     case = given(facts)
     instruction_table.set_exposure(case.store, case.reference, "changing", "c1")
     terms = replace(case.new.terms, instrument=arguments.get("security", case.new.terms.instrument))
-    figures = {(Decimal(arguments.get("quantity", 600)), "1000")}
-    finder = RebookingFinder(case.store, "other", replace(case.new, terms=terms, **changes), lambda: figures)
+    figures = {(Decimal(arguments.get("quantity", 600)), arguments.get("price", "1000"))}
+    new, orders = replace(case.new, terms=terms, **changes), arguments.get("orders", "c2")
+    finder = RebookingFinder(case.store, "other", new, lambda: figures, lambda: orders)
     cleared = [case.trade] if "is_cleared" in arguments else []
-    assert finder.has_candidates()
-    assert (finder.find_rebooked(arguments.get("orders", "c2"), cleared) is not None) is is_rebooked
+    assert finder.has_candidates() is ("price" not in arguments or orders == "c1")
+    assert (finder.find_rebooked(cleared) is not None) is is_rebooked
 
 
 @rows(

@@ -1,0 +1,115 @@
+"""Nothing leaves beyond a total that its firm has stated, or against what stands for the firm's amounts."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from scenes.messages.mapping_scene import fix_bytes
+from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
+from scenes.nodes.network_setup import BROKER, INVESTOR
+from simulated_desks import DESK_CLIENTS
+
+FUND, QUANTITY = next(iter(BLOCK.funds.items()))
+ONE_FUND = replace(BLOCK, funds={FUND: QUANTITY})
+TEN_BASIS_POINTS = {"commission": {"tariffs": [{"bands": [{"rate": "0.001"}]}]}}
+
+
+def count_instructions(desks: Desks) -> list[int]:
+    sent = desks.node.link.sent
+    return [sum(one.client == f"{firm}-custodian" for one in sent) for firm in ("manager", "broker")]
+
+
+def declare(monkeypatch, affirmations: str) -> None:
+    for name, client in list(DESK_CLIENTS.items()):
+        monkeypatch.setitem(DESK_CLIENTS, name, client.model_copy(update={"affirmations": affirmations}))
+
+
+def with_order_size(raw: bytes, size: int | None, further: str = "") -> bytes:
+    text = raw.decode().replace("\x01", "|")
+    order = f"73=1|11={BLOCK.order}|"
+    stated = f"73={1 + bool(further)}|11={BLOCK.order}|" + f"38={size}|" * (size is not None) + further
+    return fix_bytes(text[text.index("35=") : text.rindex("10=")].replace(order, stated))
+
+
+@pytest.mark.parametrize(
+    ("sizes", "further", "expected"),
+    [
+        ((QUANTITY, QUANTITY), "", [1, 1]),
+        ((2 * QUANTITY - 1, None), "", [1, 2]),
+        ((2 * QUANTITY, 2 * QUANTITY), "", [2, 2]),
+        ((None, None), "", [2, 2]),
+        ((0, 0), "", [2, 2]),
+        ((QUANTITY, QUANTITY), "11=OTHER|", [2, 2]),
+    ],
+    ids=["both state it", "the manager states it", "equal slices", "no size", "a filler", "two orders"],
+)
+async def test_a_second_trade_needs_room_in_its_order(tmp_path: Path, sizes, further, expected):
+    async with open_desks(tmp_path) as desks:
+        for number in (1, 2):
+            block = replace(ONE_FUND, price=BLOCK.price + number)
+            for firm, kind, size in zip((INVESTOR, BROKER), ("J", "AS"), sizes, strict=True):
+                raw = write(firm, kind, f"{kind}{number}", block=block)
+                await desks.send(firm, kind, with_order_size(raw, size, further))
+        assert count_instructions(desks) == expected
+        assert bool(desks.queue(INVESTOR)) is (expected[0] == 1)
+
+
+@pytest.mark.parametrize(
+    ("rate", "terms", "affirmations", "allocation", "is_instructed"),
+    [
+        (100, TEN_BASIS_POINTS, "automatic", "J-split", False),
+        (10, TEN_BASIS_POINTS, "automatic", "J-split", True),
+        (100, TEN_BASIS_POINTS, "deliberate", "J-split", True),
+        (100, TEN_BASIS_POINTS, "automatic", "J", True),
+        (100, {}, "automatic", "J-split", True),
+        (
+            100,
+            {**TEN_BASIS_POINTS, "compare": {"fund": {"commission": {"code": "NUFM"}}}},
+            "automatic",
+            "J-split",
+            True,
+        ),
+    ],
+    ids=["ten times", "as signed", "a decision", "both state it", "no tariff", "not compared"],
+)
+async def test_the_tariff_stands_for_a_manager_that_only_affirms(
+    tmp_path: Path, monkeypatch, *, rate, terms, affirmations, allocation, is_instructed
+):
+    declare(monkeypatch, affirmations)
+    block = replace(ONE_FUND, rate=rate)
+    async with open_desks(tmp_path, terms=terms) as desks:
+        await desks.state(INVESTOR, allocation, "J", block=block)
+        await desks.state(BROKER, "AK", "C", block=block, fund=FUND, allocation="J")
+        told = await desks.accept(INVESTOR, "AU", "A", "C")
+        assert count_instructions(desks) == [int(is_instructed)] * 2
+        assert ("the signed tariff gives" in told.get("manager-desk-fix", "")) is not is_instructed
+
+
+@pytest.mark.parametrize(
+    ("rate", "confirms", "is_rejected"), [(100, True, True), (10, True, False), (100, False, False)]
+)
+async def test_the_tariff_stands_for_a_broker_whose_acceptance_confirms(
+    tmp_path: Path, monkeypatch, rate, confirms, is_rejected
+):
+    declare(monkeypatch, "automatic")
+    block = replace(ONE_FUND, rate=rate)
+    async with open_desks(tmp_path, terms=TEN_BASIS_POINTS, confirm_by_acceptance=confirms) as desks:
+        await desks.state(BROKER, "8", "E", block=block)
+        await desks.state(INVESTOR, "J", "J", block=block)
+        told = await desks.accept(BROKER, "P", "P", "J")
+        assert ("the signed tariff gives" in told.get("broker-desk-fix", "")) is is_rejected
+        assert count_instructions(desks) == [int(confirms and not is_rejected)] * 2
+
+
+@pytest.mark.parametrize(("more", "is_instructed"), [(0, True), (2, True), (3, False)])
+async def test_a_system_affirms_no_other_net_amount_than_its_mt514s(
+    tmp_path: Path, monkeypatch, more, is_instructed
+):
+    declare(monkeypatch, "automatic")
+    net = f":19A::SETT//JPY{ONE_FUND.calculate(FUND).net + more},\r\n:22H::BUSE".encode()
+    async with open_desks(tmp_path) as desks:
+        allocation = write(INVESTOR, "MT514", "J", block=ONE_FUND, fund=FUND)
+        await desks.send(INVESTOR, "MT514", allocation.replace(b":22H::BUSE", net))
+        await desks.state(BROKER, "MT515", "C", block=ONE_FUND, fund=FUND)
+        await desks.accept(INVESTOR, "MT517", "A", "C")
+        assert count_instructions(desks) == [int(is_instructed)] * 2
