@@ -18,7 +18,6 @@ from adapters.messages import CodedText
 from canonical.amounts import plain, total
 from canonical.contracts.facade import Half
 from canonical.currencies import MINOR_UNITS
-from canonical.journal.acceptance import Acceptance
 from canonical.journal.assignment import ROUNDING_UNITS
 from canonical.message import (
     Affirmation,
@@ -55,7 +54,7 @@ def check_accepted_amounts(
     connection: sqlite3.Connection, state: NetworkState, client: Client, submission: Submission
 ) -> Problem | None:
     """Return the first such contradiction among a submission's answers, unless they are decisions."""
-    if isinstance(client, StaffClient) or client.settings.affirmations != Acceptance.AUTOMATIC:
+    if isinstance(client, StaffClient) or client.settings.affirmations != "automatic":
         return None
     for answer in submission.messages:
         is_affirmed = isinstance(answer, Affirmation) and answer.affirmed
