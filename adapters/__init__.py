@@ -43,7 +43,7 @@ Settings, errors and the system:
 Each of these questions has one mechanism. Extend it, and add no second one.
 
 Is a client's folder there, and does it respond?
-    `folder_record` creates it once, and only `folder_threads` touch it.
+    `folder_record` notices its absence, and only `folder_threads` touch it.
 What time is it?
     The `clock`, which tests replace for each node.
 """

@@ -4,9 +4,7 @@ A share that is not mounted looks like an empty local folder. A file written the
 the mount then hides it. So a recorded folder is never created again. Its mount point is recorded too, because
 the folder may be that mount point, or may also exist beneath it.
 
-The record is in backups and in the mirror. After an upgrade, and on a standby, the folders of existing
-clients count as created. A recovery creates again only those that lay on the lost disk, within the node's
-folder.
+The record is in backups and in the mirror. node.daemon.outside_folders decides which folders are created.
 """
 
 import errno

@@ -452,7 +452,7 @@ class LinkSettings(BaseModel):
 
     @property
     def exposure_warning(self) -> str:
-        """The problem and its remedy if strangers could impersonate the client, which no node then serves."""
+        """The problem and its remedy if strangers could read or forge messages. No node opens such a link."""
         return ""
 
     @property
@@ -469,6 +469,11 @@ class LinkSettings(BaseModel):
     def folders(self) -> tuple[Path, ...]:
         """The folders in which the link reads and writes the client's files."""
         return ()
+
+    @property
+    def named_folders(self) -> tuple[Path, ...]:
+        """The folders that the client's file names. The link never creates them."""
+        return self.folders
 
     @property
     def shared_folders(self) -> tuple[Path, ...]:

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Annotated
 
@@ -15,11 +16,15 @@ from node.cli.host_role import refuse_on_standby
 from node.cli.options import PATIENCE, Folder, Wait, load_owner_settings
 from node.cli.prose import print_prose
 from node.consortium.network.act_descriptions import fingerprint
+from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.settings import NodeSettings, load_client_settings
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import make_private_folder, write_private
+from node.core.store.alarms import active_alarms
+from node.core.store.file import connect_for_reading
+from node.core.store.store import STORE_FILE
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER, ClientFiles
 from node.onboarding.new_client.firm_custodians import select_custodians
@@ -37,6 +42,7 @@ from node.operations.enrolment.activation import (
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.request import EnrolmentConsent, read_consent, read_request
 from node.operations.rehearsal.report_files import describe_if_outdated, load_summary
+from node.reporting.inspection.mirror_status import NO_MIRROR, check_missing_mirror
 from node.reporting.inspection.store_reader import load_current_state
 
 _DETAILS = "activation.txt"
@@ -154,6 +160,8 @@ def _check_drafts(
     settings: NodeSettings, drafts: Sequence[ClientFiles], enrolments: Sequence[Enrolment]
 ) -> None:
     state = load_current_state(settings)
+    if not all(one.active.exists() for one in drafts):
+        _require_mirror(settings, state)
     network = state.now
     firms = {lei: network.by_lei[lei] for lei in network.served_by(settings.sp)}
     firms |= {one.request.firm.lei: one.request.firm for one in enrolments}
@@ -172,6 +180,14 @@ def _check_drafts(
         if problems := problems or find_key_problems(files, try_table):
             print_remark("\n".join(describe_problems(files, problems)))
             raise typer.Exit(FOUND)
+
+
+def _require_mirror(settings: NodeSettings, state: NetworkState) -> None:
+    """Raise SetupError if the node's files lack a mirror, or the running node does."""
+    with closing(connect_for_reading(settings.data_folder / STORE_FILE)) as connection:
+        raised = [one.text for one in active_alarms(connection, NO_MIRROR)]
+    if reasons := [*check_missing_mirror(settings, state).values(), *raised]:
+        raise SetupError(f"no client is activated, because {reasons[0]}")
 
 
 def _start_clients(settings: NodeSettings, drafts: Sequence[ClientFiles]) -> None:

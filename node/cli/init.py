@@ -23,7 +23,8 @@ Host = Annotated[str | None, typer.Option(help="With --alone: where later member
 MirrorFolder = Annotated[
     Path | None,
     typer.Option(
-        metavar="FOLDER", help="With --alone: a folder on another machine, for a live copy of the ledger."
+        metavar="FOLDER",
+        help="With --alone: a folder on another machine, for a live copy of the ledger; or none.",
     ),
 ]
 Sponsors = Annotated[
@@ -95,16 +96,14 @@ def _found(
     name = ask_if_missing(name, "--name", "the network's name")
     time_zone = ask_if_missing(time_zone, "--time-zone", "the time zone of trade dates, such as Asia/Tokyo")
     if mirror is None and sys.stdin.isatty():
-        question = "Enter the mirror, a folder on another machine, or nothing for none"
-        typed = typer.prompt(question, default="", show_default=False).strip()
-        mirror = Path(typed) if typed else None
+        mirror = Path(typer.prompt("Enter the mirror, a folder on another machine, or the word none").strip())
     network = found_alone(folder, provider, name, time_zone, mirror)
     print_prose(f"Founded the network {name} in {folder}, with {provider.sp} as its only member.")
     print_prose(f"network id {network.id.hex()}")
     print_prose(f"Next: `yakujo run {folder}`, then `yakujo client add` for each client.")
     print_prose("The ledger has one replica, so schedule `yakujo backup take`.")
     if mirror is None:
-        print_prose("Without mirror_folder in node.toml, a lost host loses all since the last backup.")
+        print_prose("Before you activate a client, set mirror_folder in node.toml, or no_mirror = true.")
 
 
 def _make_member(

@@ -75,7 +75,7 @@ from node.pipeline.clients.links import build_links
 from node.pipeline.clients.message_parser import MessageParser, make_parser_factory
 from node.pipeline.clients.staff import ClientsWithStaff
 from node.pipeline.inbound.awaited_grants import awaits_grant
-from node.pipeline.inbound.client_changes import ClientServices, links_by_client
+from node.pipeline.inbound.client_changes import ClientServices, is_link_closed, links_by_client
 from node.pipeline.inbound.decrypting_intake import DecryptingIntake
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
@@ -235,7 +235,7 @@ async def serve(
     built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)
     clients, deliveries, handlers, replica = built
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.network_state
-    first, opened = _startup_replay(store, replica, ledger, pace, lease), _without_moving(settings, state)
+    first, opened = _startup_replay(store, replica, ledger, pace, lease), _without_closed(settings, state)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     transport = partial(_transport, review=handlers.instructing.queued)
     decrypting, links, outbound = transport(opened, clients, inbound, store, changed, make_links, lease)
@@ -262,9 +262,9 @@ async def serve(
     await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
 
 
-def _without_moving(settings: NodeSettings, state: NetworkState) -> NodeSettings:
-    """Leave out the clients whose links stay closed, because their firm is moving or has moved."""
-    clients = (one for one in settings.clients if not state.moves.is_closed(one.institution, settings.sp))
+def _without_closed(settings: NodeSettings, state: NetworkState) -> NodeSettings:
+    """Leave out the clients whose links stay closed."""
+    clients = (one for one in settings.clients if not is_link_closed(one, state, settings.sp))
     return settings.model_copy(update={"clients": tuple(clients)})
 
 
@@ -345,7 +345,7 @@ def _transport(  # noqa: PLR0917 - the parts built by `serve`
     """Build the links, the step through which they reach the intake, and the sender that feeds them."""
     keyrings = ClientKeyrings(clients)
     decrypting = DecryptingIntake(inbound, clients, keyrings, settings.data_folder)
-    store.read(partial(prepare_folders, settings=settings))
+    prepare_folders(settings)
     links = (make_links or build_links)(settings, decrypting)
     linked = links_by_client({one.name: clients[one.name] for one in settings.clients}, links)
     sender = DeliverySender(
@@ -456,7 +456,7 @@ def _watches(
         "alarms": partial(watch.run, replica.caught_up, pace.watch),
         "membership": partial(watch_membership, current, network_state, ring, store, replica.caught_up),
         "replicas": partial(watch_replicas, current, network_state, store, ledger, pace.watch),
-        "link alarms": partial(watch_links, serving.links, store, serving.outbound.keyrings),
+        "link alarms": partial(watch_links, serving.links, store, serving.outbound.keyrings, serving.clients),
     }
     return (
         *((name, keep_running(settings.data_folder, name, task)) for name, task in restarted.items()),

@@ -4,11 +4,13 @@ import asyncio
 import sqlite3
 from collections.abc import Mapping
 from functools import partial
+from types import MappingProxyType
 
 from adapters.link import AlertLink, Link, MonitoredLink, implements
 from adapters.messages import CodedText
 from node.core.store.alarms import raise_alarm, sync_alarms
 from node.core.store.store import Store
+from node.pipeline.clients.client import Client
 from node.pipeline.clients.keyrings import ClientKeyrings
 
 LOOK_SECONDS = 60.0
@@ -18,7 +20,10 @@ _ABOUT = "link/"
 
 
 async def watch_links(
-    links: Mapping[str, Link], store: Store, keyrings: ClientKeyrings | None = None
+    links: Mapping[str, Link],
+    store: Store,
+    keyrings: ClientKeyrings | None = None,
+    clients: Mapping[str, Client] = MappingProxyType({}),
 ) -> None:
     """Check the links and their OpenPGP keys periodically, raising and clearing alarms, until cancelled."""
     loop = asyncio.get_running_loop()
@@ -28,12 +33,22 @@ async def watch_links(
         faults = [one.faults() for one in (*watched, keyrings) if one is not None]
         found = {
             f"{_ABOUT}{about}": CodedText("alarm_link", fault=text)
-            for some in faults
+            for some in (*faults, _find_unsafe(clients))
             for about, text in some.items()
         }
         left = settled - loop.time()
         await store.write(partial(_update_alarms, found=found, is_starting=left > 0))
         await _pause(links, keyrings, left if left > 0 else LOOK_SECONDS)
+
+
+def _find_unsafe(clients: Mapping[str, Client]) -> dict[str, str]:
+    """Return the faults of the clients whose links the node has not opened."""
+    reasons = {name: one.settings.link.exposure_warning for name, one in clients.items()}
+    return {
+        f"unsafe {name}": CodedText("link_closed", client=name, reason=why)
+        for name, why in reasons.items()
+        if why
+    }
 
 
 def _update_alarms(

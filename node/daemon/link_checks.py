@@ -31,7 +31,8 @@ async def check_links(settings: NodeSettings) -> list[tuple[str, LinkFinding]]:
             found = await _check_peer(links.get(client.link.kind), client.name)
         return [(client.name, finding) for finding in found]
 
-    checks = await asyncio.gather(*map(check, settings.clients), _check_keyrings(settings.clients))
+    safe = (one for one in settings.clients if not one.link.exposure_warning)  # no password travels in clear
+    checks = await asyncio.gather(*map(check, safe), _check_keyrings(settings.clients))
     return [*folders, *(one for found in checks for one in found)]
 
 

@@ -1,7 +1,9 @@
-"""Bring the record of clients' folders up to date at a start, and check folders without hanging on them."""
+"""Create the clients' folders that lie within the node's own, and check the others without hanging on them.
+
+A folder outside the node's own is never created, because it may be on a share that is not mounted.
+"""
 
 import os
-import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import partial
@@ -11,40 +13,53 @@ from pathlib import Path
 import structlog
 
 from adapters.file_errors import describe_os_error, describe_unwritable
-from adapters.folder_record import RECORD_FILE, FolderRecord, name_folder
+from adapters.file_links.faults import MISSING_FOLDER
+from adapters.folder_record import FolderRecord, name_folder
 from adapters.folder_threads import inspect_folders
 from adapters.link import LinkFinding, LinkSettings
 from adapters.messages import CodedText
 from node.consortium.setup.settings import ClientSettings, NodeSettings
 from node.pipeline.clients.settings_files import read_loaded_settings
 from node.reporting.inspection.mirror_status import find_mirror
-from node.reporting.inspection.possible_loss import find_last_own_block
 
 
-def prepare_folders(connection: sqlite3.Connection, settings: NodeSettings) -> None:
-    """Record the folders that an earlier release or another host has created, and create the new ones."""
+def prepare_folders(settings: NodeSettings) -> None:
+    """At a start, forget the folders that were lost with another host, and create the node's own."""
     if settings.file is None:
         return
-    record, loaded = FolderRecord(settings.data_folder), read_loaded_settings(settings.data_folder)
-    is_recorded, used = (settings.data_folder / RECORD_FILE).exists(), set[str]()
-    if loaded is not None and not is_recorded:  # an upgrade, perhaps together with a new client
-        files = {Path(one).name for one in loaded.files}
-        new = {one.stem for one in settings.client_files if one.name not in files}
-        used = _name_folders(one for one in settings.clients if one.name not in new)
-    elif loaded is None and (settings.standby is not None or not is_recorded):  # another host may have served
-        used = _name_folders(settings.clients) if find_last_own_block(connection, settings.sp) else used
     try:
         lost = _list_lost(settings)
+        FolderRecord(settings.data_folder).update(
+            lambda known: {name: mount for name, mount in known.items() if name not in lost}
+        )
     except OSError as error:  # each link raises the alarm
         structlog.get_logger().warning("folder_record_unreadable", reason=describe_os_error(error))
         return
-    record.update(lambda known: {one: known.get(one, "") for one in sorted({*known, *used} - lost)})
-    # Files may arrive before the links run.
-    inspect_folders(_list_shared(settings), partial(_try_creating, record))
+    create_own_folders(settings, settings.clients)
+
+
+def create_own_folders(settings: NodeSettings, clients: Iterable[ClientSettings]) -> None:
+    """Create those of the clients' folders that are within the node's own, and have never existed."""
+    record = FolderRecord(settings.data_folder)
+
+    def create(folder: Path) -> None:
+        with suppress(OSError):  # its link raises the alarm
+            if not folder.is_dir() and _is_own(settings, folder):
+                record.create_once(folder)
+
+    inspect_folders((folder for client in clients for folder in client.link.named_folders), create)
+
+
+def _is_own(settings: NodeSettings, folder: Path) -> bool:
+    """Return whether a folder lies within the node's own. A symbolic link may lead out of it."""
+    home = settings.file and os.path.realpath(settings.file.parent)
+    return home is not None and Path(os.path.realpath(folder)).is_relative_to(home)
 
 
 def _name_folders(clients: Iterable[ClientSettings]) -> set[str]:
-    return {name_folder(folder) for client in clients for folder in client.link.folders}
+    return {
+        name_folder(one) for client in clients for one in (*client.link.folders, *client.link.named_folders)
+    }
 
 
 def _list_shared(settings: NodeSettings) -> list[Path]:
@@ -52,7 +67,7 @@ def _list_shared(settings: NodeSettings) -> list[Path]:
 
 
 def _list_lost(settings: NodeSettings) -> set[str]:
-    """Name the folders that a host creates again when it takes over, because each host has its own."""
+    """Name the folders whose record is void when a host takes over, because each host has its own."""
     if settings.file is None or read_loaded_settings(settings.data_folder) is not None:
         return set()
     every, own = _name_folders(settings.clients), name_folder(settings.file.parent)
@@ -61,21 +76,19 @@ def _list_lost(settings: NodeSettings) -> set[str]:
     return local | every.difference(map(name_folder, _list_shared(settings))) if settings.standby else local
 
 
-def _try_creating(record: FolderRecord, folder: Path) -> None:
-    with suppress(OSError):  # its link tries again, and raises the alarm
-        record.create_once(folder)
-
-
 def check_client_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFinding]]:
     """Yield the findings of `yakujo check` about clients' folders, each with its client's name."""
     folders = (folder for client in settings.clients for folder in client.link.folders)
     found = inspect_folders(folders, partial(_check_folder, settings))
+    absent = find_absent_folders(
+        settings, (one for each in settings.clients for one in each.link.named_folders)
+    )
     local = _list_on_own_disk(settings, _list_shared(settings) if settings.standby else ())
     text = "its folders are on this host's disk: with [standby], put them on storage that both hosts share"
     for client in settings.clients:
-        for folder in client.link.folders:
-            if finding := found.get(folder, LinkFinding("error", describe_hanging(folder))):
-                yield client.name, finding
+        findings = [LinkFinding("warning", absent[one]) for one in client.link.named_folders if one in absent]
+        usual = (found.get(one, LinkFinding("error", describe_hanging(one))) for one in client.link.folders)
+        yield from ((client.name, one) for one in findings or usual if one)
         if local.intersection(client.link.shared_folders):
             yield client.name, LinkFinding("warning", text)
 
@@ -117,6 +130,13 @@ def _find_device(folder: Path) -> int:
     """Return the device on which a folder lies, or would be made."""
     path = Path(os.path.realpath(folder))
     return next(filter(os.path.exists, (path, *path.parents))).stat().st_dev
+
+
+def find_absent_folders(settings: NodeSettings, folders: Iterable[Path]) -> dict[Path, str]:
+    """Return the problem of each folder that does not exist, and is not the node's to create."""
+    found = inspect_folders(folders, lambda one: not (_is_own(settings, one) or os.path.exists(one)))  # noqa: PTH110 - it never raises
+    text = "does not exist, and the node creates no folder outside its own"
+    return {one: f"{normpath(one)} {text}: {MISSING_FOLDER}" for one, is_absent in found.items() if is_absent}
 
 
 def find_folder_problems(link: LinkSettings) -> Iterator[str]:

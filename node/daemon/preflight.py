@@ -38,7 +38,7 @@ from node.consortium.watchdog.disk import find_space_shortage, measure_disk
 from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.base.cpu_quota import default_process_count
 from node.core.base.output_model import OutputModel
-from node.core.base.version import PREVIOUS_RELEASE
+from node.core.base.version import PREVIOUS_RELEASE, is_earlier, read_release
 from node.core.keys.files import KeyFileError, load_keys, load_next_key
 from node.core.store.file import StoreOutdatedError, connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
@@ -59,7 +59,7 @@ from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, se
 from node.daemon.profile_checks import describe_needs
 from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
-from node.daemon.trial_checks import describe_trial
+from node.daemon.trial_checks import describe_new_defaults, describe_trial
 from node.onboarding.new_client.old_mappings import describe_old_drafts, describe_table_migration
 from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
@@ -72,6 +72,7 @@ from node.pipeline.funds.directory import FundDirectory, include_private_funds
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.suspension import iter_causes, list_outdated_nodes
+from node.pipeline.publishing.upgrade_state import read_node_release
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 from node.pipeline.settlement.silent_custodians import reads_statuses
@@ -82,6 +83,7 @@ from node.reporting.inspection.market_notices import (
     list_market_notices,
     read_departures,
 )
+from node.reporting.inspection.mirror_status import check_missing_mirror
 from node.web.api.service import http_settings
 from node.workflow.users.checks import find_page_problems, find_unserved_users
 from node.workflow.users.origins import list_origins
@@ -151,7 +153,7 @@ async def run_preflight(settings: NodeSettings, *, tries_all: bool = False) -> l
     checks += _catch_os_error("page", _page(settings, network_state))
     checks += _ports(settings)
     checks += _catch_os_error("data", _disk(settings))
-    checks += _catch_os_error("mirror", _mirror(settings))
+    checks += _catch_os_error("mirror", _mirror(settings, network_state))
     checks += _catch_os_error("certificates", _certificates(settings))
     checks += [_warning("examples", text) for text in find_example_values(settings, network_state.now)]
     checks += _times(settings)
@@ -303,6 +305,8 @@ def _check_releases(settings: NodeSettings, state: NetworkState) -> Iterator[Pre
             if settings.sp in list_outdated_nodes(connection, state):
                 text = f"{settings.sp} has not made {PREVIOUS_RELEASE} final, so its upgrade is final at once"
                 yield _warning("upgrade", f"{text}, and it cannot go back to the release that it has now")
+            if is_earlier(read_node_release(connection, settings.sp), read_release()):
+                yield from (_ok("new defaults", text) for text in describe_new_defaults(settings))
 
 
 def _check_custodians(settings: NodeSettings, state: NetworkState) -> list[str]:
@@ -518,7 +522,9 @@ def _disk(settings: NodeSettings) -> Iterator[PreflightCheck]:
         yield _ok("data", shown)
 
 
-def _mirror(settings: NodeSettings) -> Iterator[PreflightCheck]:
+def _mirror(settings: NodeSettings, state: NetworkState) -> Iterator[PreflightCheck]:
+    for missing in check_missing_mirror(settings, state).values():
+        yield _warning("mirror", f"no new client can be activated, because {missing}")
     if text := check_mirror(settings):
         yield _warning("mirror", text)
 

@@ -31,7 +31,7 @@ from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import InstitutionKeys
 from node.core.store import delivery_table, moved_rows
 from node.core.store.store import Job
-from node.daemon.outside_folders import find_folder_problems
+from node.daemon.outside_folders import create_own_folders, find_absent_folders, find_folder_problems
 from node.daemon.ports import ListeningPort
 from node.daemon.settings_diff import (
     SettingsChange,
@@ -47,7 +47,7 @@ from node.daemon.startup import find_routes_problem, server_settings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client, clear_mapping_cache
 from node.pipeline.clients.settings_files import LoadedSettings, digest_settings_files
-from node.pipeline.inbound.client_changes import Clients, ClientServices
+from node.pipeline.inbound.client_changes import Clients, ClientServices, is_link_closed
 from node.web.api.service import ApiService
 from node.workflow.users.checks import find_page_problems
 from node.workflow.users.files import FOLDER, load_user_settings
@@ -125,6 +125,7 @@ class SettingsReloader:
                 self._taken_over(self.settings)
 
     async def _switch(self, wanted: Clients, leaving: set[str]) -> None:
+        await asyncio.to_thread(create_own_folders, self._settings, [one.settings for one in wanted.values()])
         serving, paused = self._serving, self._list_paused(wanted)
         gone = [name for name, one in serving.clients.items() if self._has_left(one.settings)]
         before = set(serving.paused)
@@ -145,8 +146,8 @@ class SettingsReloader:
             api.set_configured(settings.clients)
 
     def _list_paused(self, clients: Clients) -> set[str]:
-        moves, sp = self._network_state.moves, self._settings.sp
-        return {name for name, one in clients.items() if moves.is_closed(one.institution.lei, sp)}
+        state, sp = self._network_state, self._settings.sp
+        return {name for name, one in clients.items() if is_link_closed(one.settings, state, sp)}
 
     def _has_left(self, client: ClientSettings) -> bool:
         return self._network_state.moves.has_left(client.institution, self._settings.sp)
@@ -236,8 +237,6 @@ class SettingsReloader:
         except (YakujoError, OSError) as error:
             read.mistakes.append(str(error))
         before = self._serving.clients
-        faults = {name: client.settings.link.exposure_warning for name, client in read.clients.items()}
-        read.mistakes.extend(f"client {name}: {fault}" for name, fault in faults.items() if fault)
         read.mistakes.extend(await self._serving.prepare(read.clients))
         read.mistakes.extend(await self._keyrings.prepare(read.clients))
         if read.settings is None or read.mistakes:
@@ -315,13 +314,16 @@ class SettingsReloader:
                 yield from load_client_settings(file).list_per_firm()
 
     def _surroundings(self, client: Client) -> Iterator[str]:
-        """Yield the folder and port problems of a client that is new or has a new link."""
+        """Yield the encryption, folder and port problems of a client that is new or has a new link."""
         link, served = client.settings.link, list(self._serving.clients.values())
         if any(one.name == client.name and one.settings.link == link for one in served):
             return
+        if link.exposure_warning:
+            yield f"client {client.name}: {link.exposure_warning}"
         if self._settings.standby is not None and link.standby_obstacle:
             yield f"client {client.name}: {link.standby_obstacle}"
-        for fault in find_folder_problems(link):
+        absent = find_absent_folders(self._settings, link.named_folders)
+        for fault in [*find_folder_problems(link)] or absent.values():
             yield f"client {client.name}: {fault}"
         if link.waits_for_port and link.listen_address not in {
             None,

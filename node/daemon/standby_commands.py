@@ -89,7 +89,7 @@ def _build_clients(settings: NodeSettings, network_state: NetworkState) -> dict[
     clear_mapping_cache()
     clients, errors = {}, list(find_page_problems(settings.page)) if settings.page else []
     for one in settings.clients:
-        faults = (one.link.exposure_warning, one.link.standby_obstacle, *find_folder_problems(one.link))
+        faults = (one.link.standby_obstacle, *find_folder_problems(one.link))
         errors += [f"client {one.name}: {fault}" for fault in faults if fault]
         try:
             clients[one.name] = build_client(one, network_state.now, settings.provider_bic)

@@ -267,13 +267,9 @@ def check_contracts() -> None:
 
 
 def check_links(settings: NodeSettings) -> None:
-    """Raise SettingsError if strangers could log on as a client, or a takeover would lose its messages."""
-    found = [
-        f"client {one.name}: {why}"
-        for one in settings.clients
-        for why in (one.link.exposure_warning, settings.standby and one.link.standby_obstacle)
-        if why
-    ]
+    """Raise SettingsError if a takeover would lose a client's messages."""
+    obstacles = {one.name: one.link.standby_obstacle for one in settings.clients if settings.standby}
+    found = [f"client {name}: {why}" for name, why in obstacles.items() if why]
     if found:
         raise SettingsError("\n".join(found))
 

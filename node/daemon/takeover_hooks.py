@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 
 from adapters.folder_record import FolderRecord, name_folder
-from adapters.link import ReplicatedFiles
+from adapters.link import LinkSettings, ReplicatedFiles
 from canonical.guest_ids import derive_guest_prefix
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import Store
@@ -56,7 +56,7 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
             if own.folder == state:
                 yield FileGroup(f"{_IN_DATA}/{client.link.kind}/{client.name}", client.institution, own)
             else:  # the client's own files, and its answers
-                check = partial(_check_folders, settings, client.link.folders)
+                check = partial(_check_folders, settings, client.link)
                 yield FileGroup(f"link/{client.name}", client.institution, own, check, messages=("",))
     for lei in leis:
         owners = (lei, f"{derive_guest_prefix(lei)}*")
@@ -73,9 +73,11 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
             yield FileGroup(PEOPLE, lei, ReplicatedFiles(settings.file.parent / files.FOLDER, ("*.toml",)))
 
 
-def _check_folders(settings: NodeSettings, folders: Iterable[Path]) -> None:
-    """Raise OSError if a folder outside the node's own has existed, and is gone or not mounted."""
+def _check_folders(settings: NodeSettings, link: LinkSettings) -> None:
+    """Raise OSError if a link's folder outside the node's own does not exist, or is not mounted."""
     home = name_folder(settings.file.parent if settings.file is not None else settings.data_folder)
-    for folder in folders:
+    for folder in (*link.named_folders, *link.folders):
         if not Path(name_folder(folder)).is_relative_to(home):
             FolderRecord(settings.data_folder).check(folder)
+            if folder in link.named_folders:
+                folder.stat()

@@ -11,6 +11,7 @@ from node.core.store.file import STORE_FILE
 from node.operations.upgrade.recent_work import DAYS
 from node.operations.upgrade.trial import try_recent_work
 from node.operations.upgrade.trial_report import CAUSES_MAX, ClientCoverage, TrialReport
+from node.pipeline.terms.further_parties import PARTY_READERS
 
 _NAMED_MAX: Final = 10  # clients in one warning
 
@@ -59,6 +60,23 @@ def describe_trial(
     for one in clients:
         is_warning = bool(report.faults) or report.has_changes(one.client) or one.client in (*skipped, *idle)
         yield TrialFinding(is_warning, f"client {one.client}: {_format_counts([one])}", one)
+
+
+def describe_new_defaults(settings: NodeSettings) -> Iterator[str]:
+    """Yield the changes for the clients that rely on a default which the upgrade changes."""
+    for client in settings.clients:
+        if client.drop_copy or client.blotter is not None:  # it sends no trades
+            continue
+        if "unknown_code_wait_seconds" not in client.model_fields_set:
+            yield (
+                f"client {client.name}: a message with an unknown fund or security will wait a day for it."
+                " To reject it at once, set unknown_code_wait_seconds = 0"
+            )
+        if client.format.kind in PARTY_READERS and "all_parties" not in client.reading.model_fields_set:
+            yield (
+                f"client {client.name}: a message whose party fields name two funds or asset managers will be"
+                " rejected. To prefer the usual fields, set all_parties = false under [reading]"
+            )
 
 
 def _is_skipped(one: ClientCoverage) -> bool:

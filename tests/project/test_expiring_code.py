@@ -19,6 +19,7 @@ EXPIRING = (
     ("node/core/store/reversal.py", "'suspended/*'", "0.12.0"),
     ("node/operations/upgrade/rollback.py", "It would publish a waiting withdrawal", "0.12.0"),
     ("node/pipeline/settlement/answered_conflicts.py", "def find_summary_position", "0.12.0"),
+    ("node/daemon/trial_checks.py", "def describe_new_defaults", "0.12.0"),
     ("node/daemon/host_monitor.py", "alarm_standby_outdated", "0.12.0"),
     ("node/pipeline/settlement/dispatch.py", "a provider on release 0.8.0", "0.12.0"),
 )

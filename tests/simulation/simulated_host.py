@@ -186,7 +186,12 @@ class SimulatedHost(Node):
     def write_clients(self, clients: Iterable[ClientSettings]) -> None:
         """Write clients' files, which the node reads at its next start or reload."""
         for one in clients:
-            write_client(self.home / "clients", one)
+            own = {
+                name: Path("../exchange", one.name, name) for name, at in one.link if at in one.link.folders
+            }
+            write_client(
+                self.home / "clients", one.model_copy(update={"link": one.link.model_copy(update=own)})
+            )
 
     def command(self, word: str, **arguments) -> None:
         """Send an operator's command, without waiting for the result."""

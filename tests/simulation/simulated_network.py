@@ -134,9 +134,9 @@ class SimulatedNetwork:
         for part in ("data", "keys", "old-days"):
             (host.home / part).mkdir(mode=0o700, parents=True)
         guests = {"vote": True, "sponsors": [BROKER] * plan.has_guests}
-        write_node(
-            host.home, network, Node(*parts, guests=guests).settings.model_copy(update=changes), "unused"
-        )
+        settings = Node(*parts, guests=guests).settings.model_copy(update=changes)
+        write_node(host.home, network, settings, "unused")
+        host.write_clients(settings.clients)
         return host
 
     def list_clients(self, sp: str) -> tuple[ClientSettings, ...]:

@@ -125,7 +125,6 @@ def _build_client(folder: str, name: str) -> Client:
     rules = mapping(f"{folder}/{name}")
     reads = {rules.message: name} | ({"MT547": name} if name == "MT545" else {})
     own = {"format": rules.format, "mappings": folder, "reads": reads, "copies": {}}
-    own |= {"reading": {"all_parties": True}} if folder in ("mt", "iso20022") else {}  # as drafted
     settings = client("broker" if name in OF_BROKERS or folder == "xml" else "investor", **own)
     return build_client(settings, _found_network(), "SPAAJPJT")
 

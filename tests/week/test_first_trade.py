@@ -12,7 +12,7 @@ from week_provider import run_command, run_provider, tuned
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 SAMPLES = CONF / "samples" / "first"
 INIT = """init sp1 --alone --sp sp1 --bic SPAAJPJT --name example --host 127.0.0.1 --port {port} \
-    --time-zone Asia/Tokyo"""
+    --time-zone Asia/Tokyo --mirror none"""
 COMMANDS = f"""
 client add broker sp1 --sample broker.log --port {{port}} --institution {BROKER} --name Securities \
     --role broker --bic EXSCJPJT --counterparty {MANAGER} --ssis broker-ssis.csv --prepared-by Sato

@@ -27,7 +27,7 @@ from week_setup import type_command
 FILES = Path(__file__).with_name("year_end")
 FIRMS = {"brk": "549300HALVARDSEC7778", "alder": "213800ALDERASSET4118", "birch": "529900BIRCHCAPIT6362"}
 INIT = """init sp1 --alone --sp sp1 --bic PROVGB2L --name example --host 127.0.0.1 --port {port} \
-    --time-zone Europe/London"""
+    --time-zone Europe/London --mirror none"""
 COMMANDS = """
 client add brk sp1 --sample brk.log --files --institution {brk} --name Halvard --role broker --bic HALVGB2L \
     --counterparty {alder} --counterparty {birch} --ssis brk-ssis.csv --securities securities.csv \

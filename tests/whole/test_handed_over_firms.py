@@ -59,7 +59,9 @@ def read_instructions() -> list[tuple[str, ...]]:
 def test_each_confirmed_custodian_gets_its_own_funds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     hand_over()
-    node = f"--alone --bic SPAAJPJT --name example --port {free_ports(3)} --time-zone Asia/Tokyo"
+    node = (
+        f"--alone --mirror none --bic SPAAJPJT --name example --port {free_ports(3)} --time-zone Asia/Tokyo"
+    )
     assert yakujo("init", "sp1", *node.split()).returncode == 0
     with Daemon(tmp_path / "sp1"):
         (_, printed), (code, asked) = add("broker"), add("manager")
@@ -109,7 +111,9 @@ def test_a_bank_that_the_firm_keeps_is_no_obstacle_for_its_counterparty(tmp_path
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("node.operations.rehearsal.rehearse.MARKETS_MAX", 0)  # saves the go-live cases
     hand_over()
-    node = f"--alone --bic SPAAJPJT --name example --port {free_ports(3)} --time-zone Asia/Tokyo"
+    node = (
+        f"--alone --mirror none --bic SPAAJPJT --name example --port {free_ports(3)} --time-zone Asia/Tokyo"
+    )
     assert yakujo("init", "sp1", *node.split()).returncode == 0
     add("manager")
     answers = {"custodian.stops:TRSTJPJT": "no", "ssis.column:Security Type": "ok"}

@@ -59,6 +59,7 @@ def run(*arguments: str | Path) -> str:
 
 def found_network(node: Path) -> None:
     options = "--alone --sp sp1 --bic SPAAJPJT --name example --host 127.0.0.1 --time-zone Asia/Tokyo"
+    options += " --mirror none"
     run("init", node, *options.split(), "--port", str(free_ports(3)))
 
 

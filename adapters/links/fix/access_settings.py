@@ -1,7 +1,6 @@
 """Access control settings of a FIX session, enforced by the daemon's proxy, not by the engine."""
 
 import re
-from ipaddress import ip_network
 from pathlib import Path
 from typing import Annotated, Self
 
@@ -14,9 +13,6 @@ from adapters.errors import YakujoError
 from adapters.link import LinkSettings
 from adapters.links.fix.certificates import expires_soon, expiry_date, load_private_key
 from adapters.secret_files import read_secret
-
-_WIDEST = {4: 8, 6: 7}
-"""Shortest prefix by IP version: that of 10.0.0.0/8 and fc00::/7. A wider network restricts nothing."""
 
 
 def _fingerprint(text: str) -> str:
@@ -65,8 +61,9 @@ class FixAccessSettings(LinkSettings):
     """Access control for a FIX session: allowed addresses, TLS, username and password.
 
     allowed_addresses: the networks that the client connects from, such as "192.0.2.0/28"; empty for any.
-    protected_by_network: strangers cannot reach the port, as in a VPN. Only the operator can know that.
-    tls: None where the connection is protected otherwise.
+    protected_by_network: strangers can neither reach nor read the connection, as in a VPN. Only the operator
+    can know that.
+    tls: None on loopback, or with protected_by_network.
     username, password_file: what stands in tags 553 and 554 of the logon of whoever connects.
     """
 
@@ -87,13 +84,6 @@ class FixAccessSettings(LinkSettings):
     def allows(self, address: str) -> bool:
         """Return whether the client may connect from this IP address."""
         return is_allowed(address, self.allowed_addresses)
-
-    @property
-    def is_protected(self) -> bool:
-        """Whether a logon needs more than the right CompIDs: a network, certificate or password."""
-        networks = [ip_network(text) for text in self.allowed_addresses]
-        is_limited = bool(networks) and all(each.prefixlen >= _WIDEST[each.version] for each in networks)
-        return is_limited or self.protected_by_network or bool(self.tls or self.password_file)
 
     def access_faults(self) -> dict[str, str]:
         """Return certificate and password problems, current or imminent, keyed by subject."""

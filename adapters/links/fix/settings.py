@@ -270,14 +270,10 @@ class FixLinkSettings(FixAccessSettings):
     @property
     @override
     def exposure_warning(self) -> str:
-        """A warning if an unprotected acceptor is reachable from other machines; else empty."""
-        if self.role == "initiator" or self.is_protected or is_loopback(self.host):
+        """A warning if the session is unencrypted, and may leave this machine; else empty."""
+        if self.tls or self.protected_by_network or is_loopback(self.host):
             return ""
-        return (
-            f"{self.host or 'each address'} can be reached from other machines, where anybody can use the "
-            "client's CompIDs: give allowed_addresses, password_file or [link.tls], or listen on "
-            "127.0.0.1. If only a VPN or a private line leads there, write protected_by_network = true"
-        )
+        return CodedText("link_unencrypted", address=f"{self.host}:{self.port}", settings="[link.tls]")
 
     @property
     def dictionaries(self) -> tuple[Path, ...]:

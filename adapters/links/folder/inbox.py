@@ -123,7 +123,7 @@ class FolderInbox:
     async def _prepare(self) -> bool:
         try:
             for folder in self.client.folders:
-                await self.thread.run(folder, self._record.create_once, folder)
+                await self.thread.run(folder, self._record.verify, folder)
             await self.thread.run(self.client.out_folder, _prepare_folders, self.client)
         except OSError as error:
             self._note(_FOLDER, error)

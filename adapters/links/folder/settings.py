@@ -15,7 +15,7 @@ from adapters.link import Sharing
 class FolderLinkSettings(FileTransferSettings):
     """The [link] settings of a client that exchanges files through folders.
 
-    in_folder, archive_folder, error_folder: on one file system. All are made for their owner alone.
+    in_folder, archive_folder, error_folder: on one file system. Outside the node's own, they must exist.
     poll_seconds: how long to wait after a look that found nothing new.
     """
 

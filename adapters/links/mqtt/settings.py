@@ -10,6 +10,7 @@ from typing_extensions import override
 from adapters.errors import YakujoError
 from adapters.link import LinkSettings
 from adapters.links.mqtt.access import MqttEndpoint, load_tls
+from adapters.messages import CodedText
 from adapters.secret_files import read_secret_text
 from adapters.settings_text import HOST, is_loopback, pattern_validator
 
@@ -29,6 +30,7 @@ class MqttLinkSettings(LinkSettings):
     client's: by default its name, and a password that the node makes. Nobody else may read the file.
     ca_file: of the authority that signed the broker's certificate; with it, or with `tls`, the connection is
     encrypted. certificate_file, key_file: the node's own, which its own broker needs to encrypt.
+    protected_by_network: strangers can neither reach nor read an unencrypted connection, as in a VPN.
     version: of MQTT; the node's own broker speaks 3.1.1.
     identifier: by which the broker knows the node's session, which outlives a restart; by default the name of
     the client.
@@ -54,6 +56,7 @@ class MqttLinkSettings(LinkSettings):
     ca_file: Path | None = None
     certificate_file: Path | None = None
     key_file: Path | None = None
+    protected_by_network: Annotated[bool, Field(exclude_if=lambda one: not one)] = False
     status_topic: Topic | None = None
     content_type: Annotated[str, Field(max_length=256)] = ""
     bytes_max: int = Field(default=2_000_000, ge=1, le=60_000_000)
@@ -116,16 +119,22 @@ class MqttLinkSettings(LinkSettings):
     @property
     @override
     def caution(self) -> str:
-        """A warning about an unusable secret file, or unencrypted traffic to another machine."""
+        """A warning about an unusable password or certificate file; else empty."""
         try:
             load_endpoint(self)
         except YakujoError as error:
             return str(error)
-        is_open = not (self.tls or self.ca_file or self.certificate_file) and not is_loopback(
-            self.host or self.listen
-        )
-        what = "tls or ca_file" if self.host else "certificate_file and key_file"
-        return f"trades and passwords travel to {self.address} unencrypted: give {what}" if is_open else ""
+        return ""
+
+    @property
+    @override
+    def exposure_warning(self) -> str:
+        """A warning if the connection is unencrypted, and may leave this machine; else empty."""
+        is_encrypted = self.tls or self.ca_file or self.certificate_file
+        if is_encrypted or self.protected_by_network or is_loopback(self.host or self.listen):
+            return ""
+        needed = "tls = true" if self.host else "certificate_file, key_file"
+        return CodedText("link_unencrypted", address=self.address, settings=needed)
 
 
 def load_endpoint(settings: MqttLinkSettings) -> MqttEndpoint:

@@ -100,6 +100,7 @@ class SftpMailbox:
         """Make a blocking call on the client's folders in its own thread, unless they are absent."""
 
         def call() -> _Result:
+            self._folder.stat()
             self._record.create_once(self._folder / OUT)  # it stands for the five beside it
             return work(*values)
 

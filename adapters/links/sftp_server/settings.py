@@ -95,6 +95,12 @@ class SftpServerSettings(FileTransferSettings):
 
     @property
     @override
+    def named_folders(self) -> tuple[Path, ...]:
+        """The folder in which the link makes its six."""
+        return (self.folder,)
+
+    @property
+    @override
     def pickup_folder(self) -> Path:
         """The folder `out`."""
         return self.folder / OUT

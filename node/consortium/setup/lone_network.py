@@ -30,6 +30,7 @@ from node.core.base.private_file import load_or_create_secret, make_private_fold
 from node.core.base.toml_files import validate_model
 from node.core.keys.files import SP_OWNER, load_keys
 
+NONE = Path("none")  # in place of a mirror
 MIRROR_SECRET_FILE = "mirror.secret"  # noqa: S105 - the name of a file in the keys folder
 
 
@@ -53,15 +54,20 @@ class NewProvider:
 def found_alone(
     folder: Path, provider: NewProvider, name: str, time_zone: str, mirror: Path | None = None
 ) -> Network:
-    """Create the node of a new network with one member and no institutions. Raises SetupError."""
+    """Create the node of a new network with one member and no institutions. Raises SetupError.
+
+    mirror: a folder, NONE for the operator's choice of none, or None if that is still open.
+    """
     if (folder / NODE_FILE).exists() or (folder / "data").exists():
         raise SetupError(f"{folder} already contains a node: choose another folder")
     settings = draft_settings(provider)
-    if mirror is not None:
+    if mirror == NONE:
+        settings["no_mirror"] = True
+    elif mirror is not None:
         _prepare_mirror(folder, mirror)
         settings["mirror_folder"] = str(mirror.absolute())
     card = ensure_keys(folder, provider)
-    if mirror is not None:
+    if "mirror_folder" in settings:
         ensure_mirror_secret(folder / "keys")
     key = load_keys(folder / "keys", read_secret(provider.passphrase_file)).signing
     plan = with_shipped_markets({"name": name, "replicas": 1, "time_zone": time_zone})

@@ -18,6 +18,6 @@ class ReadingSettings(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    all_parties: bool = False
+    all_parties: bool = True
     lone_local_commission: Literal["fee", "commission"] = "fee"
     informs: tuple[NoticeType, ...] = ()

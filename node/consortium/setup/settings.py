@@ -160,8 +160,8 @@ class ClientSettings(SettingsModel):
     ask_about_further_trades: hold every further trade in a position.
     cut_offs: by ISIN prefix, the times by which it needs instructions; a held instruction is due then.
     missing_after_seconds: until a trade's missing messages are reported. unknown_code_wait_seconds: until an
-    unknown fund or security is rejected. backup: the fallback when the institution's other SP is down. From
-    its first message here, it also gets answers and copies for what it sent elsewhere on that business day.
+    unknown fund, security or guest is rejected. backup: the fallback when the institution's other SP is down.
+    From its first message here, it also gets answers and copies for what it sent elsewhere that business day.
     counterparties: the LEI or BIC for each code by which this client names a counterparty.
     affirmations: whether affirming or consenting to other figures than the firm's own holds the trade
     ("automatic") or accepts them ("deliberate").
@@ -180,10 +180,12 @@ class ClientSettings(SettingsModel):
     staff: dict[Kind, str] = {}
     counterparties: Annotated[dict[str, str], AfterValidator(_check_counterparties)] = {}
     dialect: DialectSettings | None = None
-    reading: Annotated[ReadingSettings | None, Field(exclude_if=lambda one: one is None)] = None
+    reading: Annotated[ReadingSettings, Field(exclude_if=lambda one: one == ReadingSettings())] = (
+        ReadingSettings()
+    )
     xsd_folder: Path | None = None
     missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
-    unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] | None = None
+    unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] = 86_400.0
     affirmations: Annotated[
         Literal["automatic", "deliberate"], Field(exclude_if=lambda one: one == "automatic")
     ] = "automatic"
@@ -374,6 +376,7 @@ class NodeSettings(SettingsModel):
     of a secret's file, `credential:NAME` names a systemd credential. unapproved_details: by firm, whether a
     message that contradicts its SSI is held for a second person; the default, except after an upgrade.
     ignore_shipped: names of markets and calendars in which the network differs from the release on purpose.
+    no_mirror: the operator accepts that the ledger's only replica has no mirror_folder.
     """
 
     sp: Annotated[
@@ -386,6 +389,7 @@ class NodeSettings(SettingsModel):
     keys_folder: Path = Path("keys")
     data_folder: Path = Path("data")
     mirror_folder: Path | None = None
+    no_mirror: Annotated[bool, Field(exclude_if=lambda one: not one)] = False
     passphrase_file: Path | None = None
     token: TokenSettings | None = None
     provider_bic: Bic | None = None

@@ -89,8 +89,6 @@ def draft_client_file(parties: LogParties, headers: Sequence[RecordedHeader]) ->
     draft.put(
         "", "mappings", example.mappings, InferenceConfidence.CERTAIN, "the shipped ones for this version"
     )
-    wait, why = round(example.unknown_code_wait_seconds or 0), "for a new fund or security to be added"
-    draft.put("", "unknown_code_wait_seconds", wait, InferenceConfidence.GUESS, why)
     draft.put(
         "", "affirmations", "automatic", InferenceConfidence.GUESS, 'or "deliberate", if it compares first'
     )

@@ -2,7 +2,7 @@
 
 import tomllib
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
@@ -41,7 +41,7 @@ class LoadedMapping:
     mapping: MappingFile
     settings: FormatSettings
     codec: Format
-    reading: ReadingSettings | None = None
+    reading: ReadingSettings = field(default_factory=ReadingSettings)
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode `raw` into native messages. A table's are trades that are already read."""

@@ -15,7 +15,7 @@ def mark_as_blotter(draft: NewClient) -> NewClient:
     """Add [blotter] to a draft, and remove its copies. Raises SetupError unless its sample is a table."""
     if draft.mappings.get(INBOUND_FILE) != "":
         raise SetupError("--blotter needs a file in the firm's own layout as the sample")
-    for key in ("copies", "staff", "dialect", "affirmations", "unknown_code_wait_seconds"):
+    for key in ("copies", "staff", "dialect", "affirmations"):
         draft.settings.pop(key, None)
     draft.settings["blotter"] = {"some_funds": False, "other_counterparties": []}
     return draft

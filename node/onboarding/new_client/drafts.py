@@ -37,7 +37,6 @@ from node.pipeline.terms.party_fields import has_lone_local_commission
 _INBOUND = "trades"
 INBOUND_FILE = f"{_INBOUND}.toml"
 """The inbound mapping. A table's is empty at first: reading its sample needs the firm's master data."""
-_WAIT_SECONDS = 86_400
 _EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients
 _EXTENSIONS = {"delimited": "csv", "fixed_width": "txt"}
 _SESSION = "FIX {role} on {host}:{port}, between {sender_comp_id} and the client {target_comp_id}"
@@ -196,7 +195,6 @@ def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes
     mappings = draft_answer_mappings(form, outbound, layout, raw, role)
     settings = {
         "format": form,
-        "unknown_code_wait_seconds": _WAIT_SECONDS,
         "reads": {message: _INBOUND},
         "copies": copies,
         "dialect": {"counterparty_codes": True, **draft_mapped_dialect(read)},

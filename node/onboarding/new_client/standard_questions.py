@@ -116,7 +116,6 @@ def ask_about_sender(
         reading["informs"] = informs
 
     if settings["mappings"] in _RECEIVER:
-        reading["all_parties"] = True
         text = "Is a local broker's commission (LOCO) without another its commission? The draft reads a fee."
         evidence = "A trade in the sample has a local broker's commission, and no other."
         choices = {"commission": "It is the commission", "fee": "It is a fee"}

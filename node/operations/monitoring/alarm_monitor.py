@@ -30,6 +30,7 @@ from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.reporting.inspection.market_notices import record_departures
+from node.reporting.inspection.mirror_status import NO_MIRROR, check_missing_mirror
 
 _KINDS: Final = (
     "unmatched",
@@ -149,6 +150,7 @@ class AlarmMonitor:
             **check_doubtful_deliveries(connection),
         }
         sync_alarms(connection, "calendar/", check_calendars(self._handlers.network_state.now, now.date()))
+        sync_alarms(connection, NO_MIRROR, check_missing_mirror(settings, self._handlers.network_state))
         record_departures(connection, self._handlers.network_state, settings.sp, now.date())
         for kind in _KINDS:
             _keep(connection, kind, {about: text for about, text in found.items() if about.startswith(kind)})

@@ -216,7 +216,7 @@ class Client:
 
     def is_information(self, name: str, decoded: NativeMessage) -> bool:
         """Whether a message is a copy for information, which changes nothing."""
-        if self.settings.reading and decoded.message in self.settings.reading.informs:
+        if decoded.message in self.settings.reading.informs:
             return True
         return self.mapping(name).is_information(decoded.fields)
 
@@ -282,7 +282,7 @@ class Client:
 
     def _restate(self, messages: tuple[NativeMessage, ...]) -> tuple[NativeMessage, ...]:
         reading, shipped = self.settings.reading, self.with_shipped_parties
-        if not reading and not shipped:
+        if reading.lone_local_commission == "fee" and not shipped:
             return messages
         return tuple(
             restate_decoded(one, reading, has_shipped_rules=self.mapping_name(one.message) in shipped)

@@ -17,7 +17,8 @@ import structlog
 
 from adapters.catalog import LINKS
 from adapters.link import Link, LinkSettings, Reconfigurable
-from node.consortium.setup.settings import NodeSettings
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import ClientSettings, NodeSettings
 from node.core.store.lifetimes import TABLES, import_owners
 from node.core.store.store import Job, Store, read_setting, save_setting, settings_matching
 from node.pipeline.clients.client import Client
@@ -34,7 +35,7 @@ class ClientServices:
     """The running components that serve clients, reconfigured together when clients change.
 
     clients: by name, updated in place. links: by kind. doors: the links and servers of each kind.
-    paused: the clients of moving firms, whose messages are queued while their links are closed.
+    paused: the clients whose messages are queued while their links are closed: see `is_link_closed`.
     published: set once commands can see the settings and users that the node has started with.
     """
 
@@ -96,6 +97,11 @@ class ClientServices:
         on_switch(connection)
 
 
+def is_link_closed(client: ClientSettings, state: NetworkState, sp: str) -> bool:
+    """Return whether a client's link stays closed: it is unsafe, or the firm is moving or has moved."""
+    return bool(client.link.exposure_warning) or state.moves.is_closed(client.institution, sp)
+
+
 def links_by_client(clients: Mapping[str, Client], links: Mapping[str, Link]) -> dict[str, Link]:
     """Return the link of each client that is pushed its deliveries; the others poll for them."""
     kinds = {name: client.settings.link.kind for name, client in clients.items()}
@@ -110,8 +116,9 @@ def _without_door(clients: Clients, doors: Mapping[str, Reconfigurable]) -> Iter
 
 
 def _settings_of(kind: str, clients: Clients) -> dict[str, LinkSettings]:
+    """Return the settings of one kind of link, without the unsafe ones: `prepare` would open their ports."""
     links = {name: client.settings.link for name, client in clients.items()}
-    return {name: link for name, link in links.items() if link.kind == kind}
+    return {name: link for name, link in links.items() if link.kind == kind and not link.exposure_warning}
 
 
 _WHOSE = "client/"

@@ -23,7 +23,7 @@ from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.counterparty_codes import OwnCodes
 from node.pipeline.terms.party_fields import IsoParties, MtParties, PartyField
 
-_READERS: dict[str, type[MtParties | IsoParties]] = {"swift_mt": MtParties, "iso20022": IsoParties}
+PARTY_READERS: dict[str, type[MtParties | IsoParties]] = {"swift_mt": MtParties, "iso20022": IsoParties}
 
 
 class FurtherParties:
@@ -31,15 +31,15 @@ class FurtherParties:
 
     def __init__(self, index: MasterDataIndex, client: ClientSettings, document: Tree) -> None:
         self._index, self._client, self._document = index, client, document
-        self._read = _READERS[client.format.kind]
+        self._read = PARTY_READERS[client.format.kind]
         self._matches: dict[tuple[str, FundAccount], list[FundAccount]] = {}
         self._read_funds: set[FundAccount] | None = None
 
     def restate(self, parts: Sequence[NativeMessage]) -> list[NativeMessage]:
         """Return the parts with fund and asset manager in the usual fields, or with their contradictions."""
-        manager, reading = self._find_firm(self._document.get("investor", {})), self._client.reading
+        manager = self._find_firm(self._document.get("investor", {}))
         # Without `all_parties`, further fields never change or stop a message that the usual ones explain.
-        if manager and not (reading and reading.all_parties) and self._knows_funds(manager):
+        if manager and not self._client.reading.all_parties and self._knows_funds(manager):
             return [*parts]
         return [one if one.problems else self._restate_part(one, manager) for one in parts]
 

@@ -166,10 +166,10 @@ def _iter_party_rules(level: RuleLevel) -> Iterator[object]:
 
 
 def restate_decoded(
-    message: NativeMessage, reading: ReadingSettings | None, *, has_shipped_rules: bool
+    message: NativeMessage, reading: ReadingSettings, *, has_shipped_rules: bool
 ) -> NativeMessage:
     """Move the values that need no master data to their usual fields."""
-    if reading and reading.lone_local_commission == "commission" and has_lone_local_commission(message):
+    if reading.lone_local_commission == "commission" and has_lone_local_commission(message):
         message = replace(message, fields=deepcopy(message.fields))
         for at, local, usual in (
             ("SETDET/AMT", "19LOCO", "19EXEC"),
@@ -190,12 +190,12 @@ def has_lone_local_commission(message: NativeMessage) -> bool:
     return any(_get(message.fields, at) for at in local) and not any(_get(message.fields, at) for at in usual)
 
 
-def _find_beneficiary_fund(fields: Tree, reading: ReadingSettings | None) -> list[Tree]:
+def _find_beneficiary_fund(fields: Tree, reading: ReadingSettings) -> list[Tree]:
     """Return a setr.027's beneficiaries as investors, if they are what makes it a fund's message."""
     if not (beneficiaries := _list(fields, _BENEFICIARY)) or _get(fields, _INVESTOR):
         return []
     # Without an investor, a linked message has always been the block's own. Number 0 is that in any case.
-    may_be_fund = reading and reading.all_parties and _get(fields, "NbCnt/TtlNb/CurInstrNb") != "000"
+    may_be_fund = reading.all_parties and _get(fields, "NbCnt/TtlNb/CurInstrNb") != "000"
     if _get(fields, "Refs/Ref/BlckId") and not may_be_fund:
         return []
     # A beneficiary with only a BIC, or with the buyer's or seller's code, is the asset manager.

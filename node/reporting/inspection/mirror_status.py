@@ -15,6 +15,7 @@ from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
 from node.reporting.inspection.replicas import count_replicas
 
+NO_MIRROR: Final = "no mirror"  # the key of its alarm
 _LAST_BACKUP_FILE: Final = "last-backup.json"  # in the data folder
 
 
@@ -27,7 +28,7 @@ class LastBackup(OutputModel):
 
 def find_mirror(settings: NodeSettings) -> Path | None:
     """Return the mirror that this host writes. A member's second host has no replica, and writes none."""
-    return settings.mirror_folder if settings.standby is None or settings.standby.primary else None
+    return None if _is_second_host(settings) else settings.mirror_folder
 
 
 def name_usable_mirror(settings: NodeSettings) -> str | None:
@@ -49,15 +50,25 @@ def read_last_backup(data_folder: Path) -> LastBackup | None:
         return None
 
 
-def list_mirror_findings(settings: NodeSettings, state: NetworkState) -> Iterator[CodedText]:
-    """Yield the status findings about the mirror. Only a network from `init --alone` must have one."""
-    last, network = read_last_backup(settings.data_folder), state.genesis
-    is_second_host = settings.standby is not None and not settings.standby.primary
-    if not is_second_host and (last.mirror if last else None) != _name_mirror(settings):
+def list_mirror_findings(settings: NodeSettings) -> Iterator[CodedText]:
+    """Yield the status finding if the last backup names another mirror than the settings."""
+    last = read_last_backup(settings.data_folder)
+    if not _is_second_host(settings) and (last.mirror if last else None) != _name_mirror(settings):
         yield CodedText("finding_mirror_backup")
-    is_founder = not is_second_host and network.lone_founder == settings.sp and not network.institutions
-    if is_founder and settings.mirror_folder is None and count_replicas(settings, state) == 1:
-        yield CodedText("finding_no_mirror")
+
+
+def check_missing_mirror(settings: NodeSettings, state: NetworkState) -> dict[str, CodedText]:
+    """Return the alarm, by its key, if this host has the only copy of a production ledger by oversight."""
+    if settings.mirror_folder is not None or settings.no_mirror or _is_second_host(settings):
+        return {}
+    # A trial is founded with its firms, and a network from `init --alone` without any.
+    is_founder = state.genesis.lone_founder == settings.sp and not state.genesis.institutions
+    is_alone = is_founder and count_replicas(settings, state) == 1
+    return {NO_MIRROR: CodedText("alarm_no_mirror")} if is_alone else {}
+
+
+def _is_second_host(settings: NodeSettings) -> bool:
+    return settings.standby is not None and not settings.standby.primary
 
 
 def _name_mirror(settings: NodeSettings) -> str | None:

@@ -402,7 +402,7 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
     yield from find_failed_notices(view.settings.data_folder)
     for client in view.settings.clients:
         yield from client.link.list_state_findings(client.name, view.settings.data_folder / client.link.kind)
-    yield from list_mirror_findings(view.settings, view.network_state)
+    yield from list_mirror_findings(view.settings)
     yield from list_unsigned_rules(view.network_state, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     query = "SELECT MIN(received) FROM raw WHERE state = 'stored'"

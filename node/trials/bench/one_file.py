@@ -38,6 +38,7 @@ from node.trials.bench.scene import SP, BenchNetwork, make_scene
 LOOK_SECONDS = 0.1  # more frequent looks would add to the processor time
 POLL_SECONDS = 3_600  # the link finds the file at its first look, and further looks would count as calls
 CLIENT = "files"
+_BOXES = ("in", "out", "error", "archive")
 
 
 class FileRun(NamedTuple):
@@ -52,8 +53,9 @@ class FileRun(NamedTuple):
 def time_file(file: Path, mappings: str, message: str, trades: int) -> FileRun:
     """Time a file that an investor's mapping reads. The node works in the file's folder, and removes it."""
     folder, size = file.parent, file.stat().st_size
-    (inbox := folder / "exchange" / "in").mkdir(parents=True)
-    file.rename(inbox / "file.csv")
+    for name in _BOXES:
+        (folder / "exchange" / name).mkdir(parents=True)
+    file.rename(folder / "exchange" / "in" / "file.csv")
     with rare_collections():
         costs = asyncio.run(_pass_through(folder, mappings, message, trades))
     shutil.rmtree(folder)
@@ -124,7 +126,7 @@ def _is_read(connection: sqlite3.Connection) -> bool:
 
 def _client(scene: BenchNetwork, exchange: Path, mappings: str, message: str) -> ClientSettings:
     investor = next(each for each in scene.network.institutions if each.role is Role.INVESTOR)
-    folders = {f"{name}_folder": exchange / name for name in ("in", "out", "error", "archive")}
+    folders = {f"{name}_folder": exchange / name for name in _BOXES}
     return ClientSettings(
         name=CLIENT,
         institution=investor.lei,

@@ -10,7 +10,6 @@ from node.trials.demo.custodians import DEPOSITORY, SINCE
 from node.trials.demo.dates import TradeDates
 from node.trials.demo.market import BROKER, DemoFirm
 from node.trials.demo.native_messages import DemoMessage
-from node.trials.demo.provider_setup import build_client_settings
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import DemoPayment, ExpectedAnswers, Scenario, ScenarioBlock
 from node.trials.demo.stall_watch import ProgressProbe
@@ -24,8 +23,6 @@ def allow_guests(provider: DemoProvider) -> None:
     """Have a provider vote for guests, and let the broker have some. Call it before the first start."""
     with provider.editing() as node:
         node["guests"] = {"vote": True, "sponsors": [BROKER.lei] * (provider.sp == BROKER.sp)}
-    if provider.sp == BROKER.sp:  # the day's mistyped counterparties are rejected at once
-        provider.write_client({**build_client_settings(BROKER, provider), "unknown_code_wait_seconds": 0})
 
 
 def add_guest_trade(scenario: Scenario, dates: TradeDates) -> Scenario:

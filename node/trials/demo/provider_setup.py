@@ -128,6 +128,7 @@ def _claim_provider(sp: str, folder: Path, *, sftp: bool) -> DemoProvider:
 def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, Any]:
     """Build a firm's client settings, and create the keys or the token that its link needs."""
     settings = {"name": firm.client, "institution": firm.lei, "backup": firm.is_backup, "format": firm.format}
+    settings["unknown_code_wait_seconds"] = 0  # the day's mistyped codes are rejected at once
     if mappings := _MAPPINGS.get(firm.format, firm.format):
         settings["mappings"] = mappings
     if firm.lei != BROKER.lei:  # the scripted asset managers accept only what their stories intend

@@ -20,6 +20,7 @@ from typing import Any, Final
 
 import psutil
 
+from adapters.durable_files import make_folder
 from adapters.orphaned_process import stop_orphan
 from node.consortium.setup.node_folder import NODE_FILE, write_client, write_toml_data
 from node.consortium.setup.settings import ClientSettings, NodeSettings, load_settings
@@ -81,8 +82,10 @@ class DemoProvider:
         write_toml_data(self.folder / file, tables)
 
     def write_client(self, settings: Mapping[str, Any]) -> None:
-        """Write a client's settings file, with this release's defaults."""
-        write_client(self.folder / "clients", ClientSettings.model_validate(settings))
+        """Write a client's settings file, with this release's defaults, and create its folders."""
+        write_client(self.folder / "clients", client := ClientSettings.model_validate(settings))
+        for folder in client.link.named_folders:
+            make_folder(folder)
 
     @property
     def data(self) -> Path:

@@ -21,7 +21,6 @@ class Batch:
     def __init__(self, root: Path) -> None:
         client = client_in(root, "fund")
         self.link, self.folder = FolderLink([client], never_too_large), client.out_folder
-        self.folder.mkdir(parents=True)
         self.events = list[str]()
 
     async def send(self, begin=lambda _: None) -> None:

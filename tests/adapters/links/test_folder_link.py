@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import stat
 import sys
 import tracemalloc
 from pathlib import Path
@@ -89,7 +88,6 @@ async def test_name_in_capitals_is_taken(tmp_path: Path) -> None:
 async def test_a_file_that_is_still_being_written_is_waited_for(tmp_path: Path) -> None:
     """A copy onto a share grows under its final name; half of it is no message."""
     client, store = client_in(tmp_path), FakeInbox()
-    client.in_folder.mkdir(parents=True)
     async with running(FolderLink([client], never_too_large), store.receive):
         with (client.in_folder / "a.csv").open("wb", buffering=0) as growing:
             for piece in (b"first ", b"second ", b"third"):
@@ -108,7 +106,6 @@ async def test_output_that_a_program_has_not_flushed_is_waited_for(
         monkeypatch.setattr(files, name, 0.0)
     monkeypatch.setattr(files, "_is_local", lambda _: True)
     client, store = client_in(tmp_path), FakeInbox()
-    client.in_folder.mkdir(parents=True)
     link = FolderLink([client], never_too_large)
     async with running(link, store.receive):
         with (
@@ -133,7 +130,6 @@ async def test_data_written_after_a_long_pause_is_not_lost_in_silence(
     monkeypatch.setattr(files, "OPEN_HERE_QUIET_SECONDS", 0.2)
     monkeypatch.setattr(files, "_is_local", lambda _: True)
     client, store = client_in(tmp_path), FakeInbox()
-    client.in_folder.mkdir(parents=True)
     link = FolderLink([client], never_too_large)
     async with running(link, store.receive):
         with (client.in_folder / "day.csv").open("wb", buffering=0) as day:
@@ -162,7 +158,6 @@ async def test_a_share_that_grants_no_leases_holds_nothing_back(
 
     monkeypatch.setattr(files.fcntl, "fcntl", refuse)
     client, store = client_in(tmp_path), FakeInbox()
-    client.in_folder.mkdir(parents=True)
     (client.in_folder / ".new").write_bytes(b"renamed")
     await asyncio.sleep(0.05)  # file systems record times in steps of some milliseconds
     (client.in_folder / ".new").rename(client.in_folder / "renamed.csv")
@@ -201,15 +196,6 @@ async def test_the_same_content_dropped_again_is_another_arrival(tmp_path: Path)
         drop(client, "a.csv", b"trades")
         await until(lambda: len(store.arrivals) == 2)
     assert store.arrivals[0].origin != store.arrivals[1].origin
-
-
-async def test_folders_are_made_for_their_owner_alone(tmp_path: Path) -> None:
-    """Trades of one client are not open to other users of the machine."""
-    client = client_in(tmp_path / "new")
-    async with running(FolderLink([client], never_too_large), FakeInbox().receive):
-        await until(client.archive_folder.is_dir)
-    for folder in (*client.folders, client.in_folder.parent):
-        assert stat.S_IMODE(folder.stat().st_mode) == 0o700
 
 
 async def test_a_crash_before_the_file_is_moved_hands_the_same_origin_over_again(tmp_path: Path) -> None:
@@ -334,7 +320,6 @@ async def test_a_file_over_the_limit_is_refused_unread_and_kept(tmp_path: Path) 
     """A 50 MB file costs no memory, is answered, and is not lost; a crash asks for the same refusal again."""
     client, store = client_in(tmp_path), FakeInbox()
     refused: list[OversizedInput] = []
-    client.in_folder.mkdir(parents=True)
     with (client.in_folder / ".big").open("wb") as sparse:
         sparse.truncate(50_000_000)
     (client.in_folder / ".big").rename(client.in_folder / "big.csv")
@@ -388,6 +373,7 @@ async def test_names_that_are_long_or_not_utf_8_are_taken(tmp_path: Path) -> Non
 async def test_one_client_in_trouble_does_not_hold_up_another(tmp_path: Path) -> None:
     """Each client is served by itself."""
     broken, sound, store = client_in(tmp_path, "broken"), client_in(tmp_path, "sound"), FakeInbox()
+    away = (tmp_path / "broken").rename(tmp_path / "away")
     (tmp_path / "broken").write_bytes(b"a file where a folder should be")
     drop(sound, "a.csv", b"trades")
     with capture_logs() as logs:
@@ -395,6 +381,7 @@ async def test_one_client_in_trouble_does_not_hold_up_another(tmp_path: Path) ->
             await until(lambda: store.arrivals)
             await until(lambda: logs)
             (tmp_path / "broken").unlink()
+            away.rename(tmp_path / "broken")
             drop(broken, "b.csv", b"trades")
             await until(lambda: len(store.arrivals) == 2)
     assert [arrival.client for arrival in store.arrivals] == ["sound", "broken"]

@@ -43,8 +43,6 @@ async def test_answers_to_a_file_are_named_after_it(tmp_path: Path) -> None:
         10.0,
         None,
     )
-    for folder in client.folders:
-        folder.mkdir(parents=True, exist_ok=True)
     for number, origin in enumerate(
         (
             "約定 1:2.txt:9.17:0ab",
@@ -64,6 +62,7 @@ async def test_a_delivery_that_cannot_be_written_stays_queued(tmp_path: Path) ->
     """A share that is away or a full disk delays a result, and leaves no half written file."""
     client = client_in(tmp_path)
     link = FolderLink([client], never_too_large)
+    client.out_folder.rmdir()
     with pytest.raises(ClientUnreachableError, match="No such file or directory"):
         await link.send(Delivery("r-1", "fund house", "result", b"matched"))
     client.out_folder.mkdir(parents=True)
@@ -102,7 +101,6 @@ async def test_a_missing_folder_is_reported_before_an_answer_needs_it(tmp_path: 
 async def test_half_written_files_of_a_crash_are_removed_at_the_start(tmp_path: Path) -> None:
     """Crashes do not fill a client's folder."""
     client = client_in(tmp_path)
-    client.out_folder.mkdir(parents=True)
     (client.out_folder / ".yakujo-x.tmp").write_bytes(b"half")
     (client.out_folder / ".theirs.tmp").write_bytes(b"not ours")
     async with running(FolderLink([client], never_too_large), FakeInbox().receive):
@@ -120,6 +118,7 @@ async def test_an_id_that_leads_out_of_the_folder_is_never_written(tmp_path: Pat
 async def test_a_delivery_is_in_doubt_only_once_its_file_is_visible(tmp_path: Path) -> None:
     client, delivery = client_in(tmp_path), Delivery("r-1", "fund house", "result", b"matched")
     link = FolderLink([client], never_too_large)
+    client.out_folder.rmdir()
     with pytest.raises(ClientUnreachableError) as not_sent:
         await link.send(delivery)
     assert not_sent.type is ClientUnreachableError

@@ -200,7 +200,7 @@ async def test_check_shows_the_host_key_or_what_is_wrong_with_it(client: Client,
     client.host_key_file.chmod(0o644)
     [bad] = await link.check_peer("fund")
     assert good.text.endswith(asyncssh.import_public_key(client.host_key).get_fingerprint())
-    assert (bad.verdict, "chmod 600" in bad.text, client.files.exists()) == ("error", True, False)
+    assert (bad.verdict, "chmod 600" in bad.text, [*client.files.iterdir()]) == ("error", True, [])
 
 
 @pytest.mark.parametrize(

@@ -2,21 +2,24 @@
 
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
-from scenes.nodes.running_node import Daemon, as_data, free_ports, yakujo
+from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.consortium.network.loader import load_network
+from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.ledger_section import update_ledger_section
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import load_settings
+from node.reporting.inspection import mirror_status
 
 pytestmark = pytest.mark.heavy
 
 
-def found(folder: Path, zone: str = "Europe/London"):
+def found(folder: Path, zone: str = "Europe/London", *more: str):
     options = ("--bic", "SPBBGB2L", "--name", "first", "--time-zone", zone, "--port", str(free_ports(3)))
-    return yakujo("init", folder, "--alone", *options)
+    return yakujo("init", folder, "--alone", *options, *more)
 
 
 def errors(folder: Path) -> list[str]:
@@ -77,19 +80,69 @@ def test_new_routes_keep_the_operators_comments(tmp_path: Path):
     assert path.read_text().count("#") == comments
 
 
+@pytest.mark.parametrize(
+    ("changes", "is_missing"),
+    [
+        ({}, True),
+        ({"no_mirror": True}, False),
+        ({"mirror_folder": Path("mirror")}, False),
+        ({"sp": "sp2"}, False),
+        ({"standby": SimpleNamespace(primary=True)}, True),
+        ({"standby": SimpleNamespace(primary=False)}, False),
+    ],
+)
+def test_only_the_host_with_the_ledger_needs_a_mirror_or_a_choice(
+    tmp_path: Path, changes, *, is_missing: bool
+):
+    found(tmp_path)
+    assert lacks_mirror(tmp_path, **changes) is is_missing
+
+
+def lacks_mirror(folder: Path, **changes) -> bool:
+    settings = load_settings(folder / "node.toml").model_copy(update=changes)
+    return bool(
+        mirror_status.check_missing_mirror(settings, NetworkState(load_network(settings.network_file)))
+    )
+
+
+def test_a_trial_a_grown_ledger_and_the_choice_of_none_need_no_mirror(tmp_path: Path, monkeypatch):
+    yakujo("init", tmp_path / "trial")
+    found(tmp_path / "none", "UTC", "--mirror", "none")
+    assert not lacks_mirror(tmp_path / "trial")
+    assert not lacks_mirror(tmp_path / "none")
+    assert load_settings(tmp_path / "none/node.toml").mirror_folder is None
+    monkeypatch.setattr(mirror_status, "count_replicas", lambda *_: 3)
+    assert not lacks_mirror(tmp_path / "none", no_mirror=False)
+
+
 def test_status_asks_for_a_mirror_and_then_for_a_backup_that_has_it(tmp_path: Path):
     folder, key = tmp_path / "sp1", tmp_path / "key"
 
     def findings() -> list[str]:
         return [one["code"] for one in as_data("status", folder)["coded_findings"] if "mirror" in one["code"]]
 
+    def refusal(client: str = "new") -> str:
+        return " ".join(yakujo("client", "activate", folder, client).stderr.split())
+
     found(folder)
+    assert any("no new client can be activated" in one["text"] for one in as_data("check", folder))
     with Daemon(folder):
-        assert findings() == ["finding_no_mirror"]
-    (tmp_path / "mirror").mkdir()
-    (folder / "node.toml").write_text('mirror_folder = "../mirror"\n' + (folder / "node.toml").read_text())
+        until(lambda: findings() == ["alarm_no_mirror"])
+        assert "no_mirror = true" in refusal()
+        active = Path(shutil.copy(shared_folder("conf") / "clients/custodian.toml", folder / "clients"))
+        assert "No client was started" in refusal("custodian"), "it is not new, so only its firm is missing"
+        active.unlink()
+        (tmp_path / "mirror").mkdir()
+        (folder / "node.toml").write_text(
+            'mirror_folder = "../mirror"\n' + (folder / "node.toml").read_text()
+        )
+        assert "restart the node" in refusal()
     with Daemon(folder):
-        assert findings() == ["finding_mirror_backup"]
+        until(lambda: findings() == ["finding_mirror_backup"])
+        assert "draft it" in refusal()
+        (folder / "node.toml").write_text("#" + (mirrored := (folder / "node.toml").read_text()))
+        assert "no_mirror = true" in refusal()
+        (folder / "node.toml").write_text(mirrored)
     yakujo("keys", "reader", key, "--name", "backups")
     yakujo("backup", "take", tmp_path / "backups", folder, "--reader", key / "reader.toml")
     assert findings() == []

@@ -50,7 +50,7 @@ def test_an_mt_firm_is_asked_until_it_answers():
     path = DRAFT.with_suffix(".questions.csv")
     assert "copies, informs, lone_local_commission" in add("--sample=own.fin")
     assert read_questions(path)["lone_local_commission"]["Proposed"] == "commission"
-    assert load_client_settings(DRAFT).reading.model_dump(exclude_defaults=True) == {"all_parties": True}
+    assert load_client_settings(DRAFT).reading.model_dump(exclude_unset=True) == {}
     fill_in({"informs": "MT599", "lone_local_commission": "ok"}, path)
     with pytest.raises(SetupError, match="lacks the answer to informs"):
         QuestionFile(path, "YAKUJOTRIALBROKER023").check_applied()

@@ -1,5 +1,6 @@
 """`yakujo check` reports on the keys and clients of an earlier release's node, before the migration."""
 
+import re
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -8,6 +9,8 @@ import pytest
 from scenes.nodes.running_node import as_data
 from scenes.releases.released_nodes import RELEASED, unpacked, with_free_ports
 from scenes.releases.released_settlement import MANAGER
+
+from node.consortium.setup.package_data import shared_folder
 
 
 def list_findings(node: Path, verdict: str) -> list[tuple[str, str]]:
@@ -38,6 +41,29 @@ def test_each_release_has_its_keys_and_clients_checked(archive: Path, tmp_path: 
     assert read_files(node) == before
     (node / "keys/sp.key").unlink()
     assert "keys" in dict(list_findings(node, "error"))
+
+
+@pytest.mark.heavy
+@pytest.mark.parametrize(
+    ("name", "first", "last", "expected"),
+    [
+        ("manager-mt", "", "", ["unknown_code_wait_seconds", "all_parties"]),
+        ("manager-mt", "unknown_code_wait_seconds = 0\n", "\n[reading]\nall_parties = true\n", []),
+        ("manager-cp932", "", "", ["unknown_code_wait_seconds"]),
+        ("custodian", "", "", []),
+        ("manager-cp932", "", "\n[blotter]\n", []),
+    ],
+)
+def test_the_clients_that_rely_on_a_new_default_are_listed(tmp_path: Path, name, first, last, expected):
+    node = unpacked(RELEASED / "192f87c/node.tar.xz", tmp_path) / "node"
+    text = (shared_folder("conf") / f"clients/{name}.toml").read_text(encoding="utf-8")
+    if "[blotter]" in last:  # it gets no copies
+        text = re.sub(r"(?ms)^\[(copies|staff)\].*?(?=^\[)", "", text)
+    (node / f"clients/{name}.toml").write_text(first + text + last, encoding="utf-8")
+    listed = [
+        text for about, text in list_findings(node, "ok") if about == "new defaults" and f" {name}:" in text
+    ]
+    assert [text.partition(", set ")[2].split()[0] for text in listed] == expected
 
 
 def test_a_running_node_of_an_earlier_release_is_checked_with_its_ledger(tmp_path: Path):

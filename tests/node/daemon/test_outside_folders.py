@@ -4,19 +4,22 @@ import asyncio
 import os
 import shutil
 import threading
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+from scenes.nodes.network_setup import client
 from scenes.nodes.scene import until
+from scenes.peers import sftp_server_client
 
 from adapters import folder_record, folder_threads
 from adapters.folder_record import RECORD_FILE, FolderRecord
 from adapters.link import ClientUnreachableError, Delivery
 from adapters.links.folder import inbox
+from adapters.links.sftp_server.mailbox import SftpMailbox
+from adapters.links.sftp_server.settings import SftpServerSettings
 from node.consortium.setup.settings import NodeSettings, load_settings
-from node.daemon import outside_folders
 from node.daemon.outside_folders import check_client_folders, check_mirror, prepare_folders
+from node.daemon.takeover_hooks import list_file_groups
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 from node.pipeline.clients.settings_files import KNOWN_FILE, LoadedSettings, digest_settings_files
 
@@ -39,12 +42,16 @@ def configure(top: Path, **places: str) -> NodeSettings:
     return load_settings(top / "node/node.toml")
 
 
-def start(settings: NodeSettings, *, has_run: bool = True):
+def mount(settings: NodeSettings) -> NodeSettings:
+    """Create the clients' folders, as their operator does on a share."""
+    for folder in (folder for one in settings.clients for folder in one.link.folders):
+        folder.mkdir(parents=True)
+    return settings
+
+
+def start(settings: NodeSettings):
     """Prepare the folders as a starting node does, and return its folder link."""
-    with pytest.MonkeyPatch.context() as patch:
-        last = datetime(2026, 11, 20, tzinfo=UTC) if has_run else None
-        patch.setattr(outside_folders, "find_last_own_block", lambda *_: last)
-        prepare_folders(None, settings)
+    prepare_folders(settings)
     LoadedSettings(files=digest_settings_files(settings)).write(settings.data_folder)
     return build_links(settings, NullRejectionHandler())["folder"]
 
@@ -52,11 +59,12 @@ def start(settings: NodeSettings, *, has_run: bool = True):
 @pytest.mark.parametrize(
     "lost",
     [(), (RECORD_FILE,), (KNOWN_FILE,), (RECORD_FILE, KNOWN_FILE)],
-    ids=["restart", "upgrade", "recovery", "recovery from an earlier release"],
+    ids=["restart", "upgrade", "recovery", "first start"],
 )
 async def test_a_delivery_waits_for_a_share_that_is_not_mounted(tmp_path: Path, lost):
-    settings, share = configure(tmp_path, bank="share"), tmp_path / "share"
-    start(settings, has_run=False)
+    settings, share = mount(configure(tmp_path, bank="share")), tmp_path / "share"
+    await start(settings).send(Delivery("r-0", "bank", "result", b"collected"))
+    next(share.glob("bank/out/*")).unlink()
     away = share.rename(tmp_path / "away")
     share.mkdir()
     for name in lost:
@@ -77,14 +85,41 @@ async def test_a_delivery_waits_for_a_share_that_is_not_mounted(tmp_path: Path, 
 
 
 def test_a_new_client_and_a_lost_local_folder_get_their_folders(tmp_path: Path):
-    start(settings := configure(tmp_path, desk="node/exchange"), has_run=False)
-    (settings.data_folder / RECORD_FILE).unlink()
-    start(settings := configure(tmp_path, bank="share"))
-    assert (tmp_path / "share/bank/out").is_dir()
+    """Only within the node's folder, and not in place of one that has vanished from a running host."""
+    start(settings := configure(tmp_path, desk="node/exchange"))
+    assert [one.stat().st_mode & 0o777 for one in tmp_path.glob("node/exchange/**/")] == [0o700] * 6
     shutil.rmtree(tmp_path / "node/exchange")
+    start(settings)
+    assert not (tmp_path / "node/exchange").exists()
     (settings.data_folder / KNOWN_FILE).unlink()
+    assert not list(check_client_folders(settings))
     start(settings)
     assert (tmp_path / "node/exchange/desk/out").is_dir()
+
+
+@pytest.mark.parametrize("place", ["share", "node/../share", "node/link"])
+def test_no_folder_is_created_outside_the_nodes_own(tmp_path: Path, place: str):
+    settings, share = configure(tmp_path, bank=place), tmp_path / "share"
+    share.mkdir()
+    (tmp_path / "node/link").symlink_to(share)
+    assert ["does not exist" in one.text for _, one in check_client_folders(settings)] == [True] * 4
+    start(settings)
+    assert not list(share.iterdir())
+
+
+async def test_the_sftp_server_needs_its_folder_on_each_host(tmp_path: Path):
+    settings, peer = configure(tmp_path), sftp_server_client.Client(tmp_path)
+    link = SftpServerSettings.model_validate(peer.settings)
+    settings = settings.model_copy(update={"clients": (client("broker").model_copy(update={"link": link}),)})
+    [group] = (one for one in list_file_groups(settings, ()) if one.name == "link/broker")
+    mailbox = SftpMailbox("broker", link, FolderRecord())
+    group.check_share()
+    peer.files.rmdir()
+    with pytest.raises(FileNotFoundError):
+        group.check_share()
+    with pytest.raises(FileNotFoundError):
+        await mailbox.run(lambda: None)
+    assert not peer.files.exists()
 
 
 def test_a_folder_that_is_its_own_mount_point_is_absent_without_the_mount(tmp_path: Path):
@@ -98,7 +133,7 @@ def test_a_folder_that_is_its_own_mount_point_is_absent_without_the_mount(tmp_pa
 
 async def test_hanging_folders_are_named_and_stop_no_other_client(tmp_path: Path, monkeypatch):
     desks = {f"desk{number}": "share" for number in range(min(32, (os.cpu_count() or 1) + 4))}
-    link = start(configure(tmp_path, bank="local", **desks), has_run=False)
+    link = start(mount(configure(tmp_path, bank="local", **desks)))
     is_back, list_names = threading.Event(), inbox.list_names
 
     def hang(folder: Path, *more):
@@ -136,7 +171,7 @@ async def test_a_large_file_on_a_share_is_read_from_a_local_copy(tmp_path: Path,
 
     monkeypatch.setattr(FolderRecord, "find_copy_folder", lambda *_: tmp_path)
     monkeypatch.setattr(NullRejectionHandler, "ingest_in_sections", take)
-    link = start(configure(tmp_path, desk="share"), has_run=False)
+    link = start(mount(configure(tmp_path, desk="share")))
     (tmp_path / "share/desk/in/day.csv").write_bytes(content)
     task = asyncio.create_task(link.run(lambda _: None))
     await until(lambda: list(tmp_path.glob("share/desk/archive/*")))

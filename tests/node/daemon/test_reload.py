@@ -77,6 +77,21 @@ async def test_settings_change_while_the_node_runs(tmp_path: Path) -> None:
         assert "! scrub_at in node.toml has changed: needs a restart" in status.stdout
 
 
+@pytest.mark.process
+async def test_a_reload_creates_folders_only_within_the_nodes_own(tmp_path: Path) -> None:
+    folder, file = tmp_path / "node", f"clients/{MANAGER}.toml"
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    async with served(folder):
+        operator.replace(file, f"{MANAGER}/out", "../../share/out")
+        [refusal] = (await operator.order()).refused
+        assert f"{tmp_path}/share/out does not exist" in refusal
+        assert not (tmp_path / "share").exists()
+        operator.replace(file, "../../share/out", "answers")
+        await operator.reloads()
+        assert (folder / "exchange/answers").is_dir()
+
+
 async def test_a_change_during_the_nodes_start_is_reported(tmp_path: Path) -> None:
     """The change has no effect until a reload."""
     folder = tmp_path / "node"

@@ -209,7 +209,8 @@ def api_client(folder: Path, name: str, lei: str, **settings: Any) -> str:
     path = folder / "clients" / f"{name}.toml"
     made = yakujo("keys", "api", folder / f"{name}.token")
     assert made.returncode == 0, made.stderr
-    settings = {"name": name, "institution": lei, "format": "canonical", **settings}
+    usual = {"name": name, "institution": lei, "format": "canonical", "unknown_code_wait_seconds": 0}
+    settings = usual | settings
     path.write_text(tomli_w.dumps({**settings, "link": {"kind": "http"}}) + made.stdout)
     return (folder / f"{name}.token").read_text()
 

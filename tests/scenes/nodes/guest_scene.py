@@ -11,6 +11,7 @@ from canonical.trade import SettlementSide
 from node.consortium.network.guest import Guest, new_guest_id
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import ClientSettings, GuestSettings
 from node.core.store.store import STORE_FILE
 from node.pipeline.clients.people_records import PeopleStep
 from node.pipeline.funds.records import Fund
@@ -40,6 +41,13 @@ def new_guest(sponsor: str = BROKER, **fields) -> GuestUpdate:
     codes = ("F1", "F2") if sponsor == BROKER else ()
     funds = tuple(Fund(investor=guest.id, account=FundAccount(code=code)) for code in codes)
     return GuestUpdate(guest=guest, funds=funds, details=(build_ssi(),))
+
+
+def let_sponsor(node: Node, *sponsors: str) -> None:
+    """Let firms add guests at a node, and their messages wait for one as long as by default."""
+    node.guests = GuestSettings(sponsors=sponsors)
+    wait = {"unknown_code_wait_seconds": ClientSettings.model_fields["unknown_code_wait_seconds"].default}
+    node.clients = tuple(one.model_copy(update=wait) for one in node.clients)
 
 
 def queue_guests(node: Node, *updates: GuestUpdate, approvers=(CHECKER,), channel="page") -> None:

@@ -201,7 +201,8 @@ def client(name: str, **changes: Any) -> ClientSettings:
     known["rival"] = {**known["investor"], "institution": RIVAL}
     folders = {f"{part}_folder": Path(f"/unused/{name}/{part}") for part in ("in", "out", "error", "archive")}
     link = {"kind": "folder", "pattern": "*", "extension": "txt", **folders}
-    return _build_client({"name": name, "link": link, **known[name], **changes})
+    usual = {"name": name, "link": link, "unknown_code_wait_seconds": 0}  # tests of the wait ask for one
+    return _build_client({**usual, **known[name], **changes})
 
 
 def _build_client(settings: dict) -> ClientSettings:

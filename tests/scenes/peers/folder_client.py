@@ -12,6 +12,8 @@ class Client:
 
     def __init__(self, folder: Path) -> None:
         folders = {f"{part}_folder": folder / part for part in ("in", "out", "error", "archive")}
+        for one in folders.values():
+            one.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.settings: dict[str, Any] = {
             "kind": "folder",
             "pattern": "*.txt",

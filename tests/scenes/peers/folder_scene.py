@@ -14,6 +14,8 @@ from scenes.tooling.waits import until, watch_progress
 
 def client_in(root: Path, name: str = "fund house", **settings: object) -> FolderClient:
     folders = {f"{kind}_folder": root / name / kind for kind in ("in", "out", "error", "archive")}
+    for folder in folders.values():  # as the node or its operator does
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     usual = {"pattern": "*.csv", "extension": "csv", "poll_seconds": 0.01}
     return FolderClient.model_validate({"client": name, **usual, **folders, **settings})
 

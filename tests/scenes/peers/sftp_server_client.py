@@ -35,6 +35,7 @@ class Client:
             "pattern": "*.csv",
             "extension": "csv",
         }
+        self.files.mkdir(mode=0o700, exist_ok=True)
         (folder / "known_hosts").write_text(f"[127.0.0.1]:{self.port} {self.host_key}\n")
 
     async def __aenter__(self) -> "Client":

@@ -14,7 +14,6 @@ from typing import Final
 from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
-from canonical.guest_ids import is_guest_id
 from canonical.message import Cancellation
 from canonical.problems import Rule
 from node.consortium.network_state.ledger_time import from_microseconds
@@ -72,7 +71,6 @@ from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.trade_notes.doubt_records import DoubtState
 
 WAITING_MAX: Final = 2_000  # messages of one institution
-GUEST_WAIT_SECONDS: Final = 86_400  # unless the client's file sets a wait
 _CODES_NAMED: Final = 3  # in an answer
 
 
@@ -129,7 +127,7 @@ class WaitingGate:
             return False
         if client.institution.lei in self._institutions:
             return True
-        if not self._get_wait(client):  # its held parts can be superseded all the same
+        if not client.settings.unknown_code_wait_seconds:  # its held parts can be superseded all the same
             cited = (resolve(connection, client.sender, one) for one in list_replaced(client, item))
             return any(one.ended for one in cited)
         if isinstance(item, ParsedSubmission):
@@ -142,20 +140,12 @@ class WaitingGate:
             return bool(resolve(connection, client.sender, item.reference).records)
         return self._inspector.may_lack_code(client, item)
 
-    def _get_wait(self, client: Client, found: Inspection | None = None) -> float:
-        """Return the seconds that a message may wait; without `found`, the most for any of the client's."""
-        if (seconds := client.settings.unknown_code_wait_seconds) is not None:
-            return seconds
-        other = found.outline.counterparty if found else ""
-        may_be_guest = self._inspector.is_sponsor(client) and (not other or is_guest_id(other))
-        return GUEST_WAIT_SECONDS if may_be_guest else 0
-
     def screen(
         self, connection: sqlite3.Connection, client: Client, raw: int, item: TradeItem
     ) -> TradeItem | None:
         """Return what to process for a new message; None if it waits."""
         found, related = self._inspect(connection, client, item)
-        seconds, outline = self._get_wait(client, found), found.outline
+        seconds, outline = client.settings.unknown_code_wait_seconds, found.outline
         if isinstance(item, UnresolvedMessage) and would_mix_sets((client.name, item.name), outline, related):
             return reject_set_key(client, item, self._parts.read_alone(client, item).mapped, outline.group)
         if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
@@ -382,7 +372,7 @@ class WaitingGate:
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
     ) -> WaitingMessage | None:
         """Return the last waiting message that a message must not overtake."""
-        may_wait = self._get_wait(self._clients[new.client])
+        may_wait = self._clients[new.client].settings.unknown_code_wait_seconds
         earlier = (one for one in related if one.turn < new.turn and (may_wait or one.client == new.client))
         ahead = (one for one in reversed(list(earlier)) if must_follow(new.outline, one))
         return next((one for one in ahead if not may_overtake(connection, new, one)), None)

@@ -85,9 +85,9 @@ class MessageInspector:
         if problem.rule is not Rule.UNKNOWN_PARTY:
             return is_unknown_code(problem)
         is_counterparty = place[-1] in Party.model_fields and own.role.value not in place
-        return is_counterparty and self.is_sponsor(client)
+        return is_counterparty and self._is_sponsor(client)
 
-    def is_sponsor(self, client: Client) -> bool:
+    def _is_sponsor(self, client: Client) -> bool:
         """Return whether a client's firm may add guests."""
         return client.institution.lei in self._parser().directory.state.guests.enabled
 
@@ -202,7 +202,7 @@ class MessageInspector:
         investor = outline.counterparty if own.role is Role.BROKER else own.lei
         codes = tuple(dict.fromkeys(_list_codes(problems, documents, investor)))
         lacks_security = any(one.kind == "security" for one in codes)
-        if party is not None and self.is_sponsor(client):
+        if party is not None and self._is_sponsor(client):
             accounts = list_accounts(documents) if other is None and own.role is Role.BROKER else ()
             outline = outline.model_copy(update={"party": party, "accounts": accounts})
             # A guest's admission may fall between parsing and this inspection: the next check finds it.

@@ -310,7 +310,8 @@ async def test_the_largest_file_is_for_the_clients_file_to_say(tmp_path: Path):
         refused.append(oversized)
 
     inbox.reject_oversized = refuse
-    folders.in_folder.mkdir(parents=True)
+    for folder in folders.folders:
+        folder.mkdir(parents=True)
     for name, size in (("10.fix", 10), ("11.fix", 11)):
         (folders.in_folder / name).write_bytes(b"x" * size)
     task = asyncio.create_task(build_links(settings, inbox)["folder"].run(inbox.receive))

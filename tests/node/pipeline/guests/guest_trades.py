@@ -8,7 +8,7 @@ from pathlib import Path
 from scenes.messages import one_fund_trade
 from scenes.messages.messages import fix
 from scenes.nodes.api_routes import call_operation
-from scenes.nodes.guest_scene import BIC, add_guests, new_guest
+from scenes.nodes.guest_scene import BIC, add_guests, let_sponsor, new_guest
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, OPEN_FIGURES, client
 from scenes.nodes.scene import DAY, Node, Scene, running, two_nodes
@@ -19,7 +19,6 @@ from scenes.trading.trades import MORNING
 from adapters.clock import epoch_microseconds
 from node.consortium.network.guest import Guest
 from node.consortium.network_state.ledger_time import to_microseconds
-from node.consortium.setup.settings import GuestSettings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.guests.updates import GuestUpdate
@@ -56,7 +55,7 @@ def build_scene(folder: Path, sponsor: str = BROKER) -> tuple[Scene, Node]:
     scene = two_nodes(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     node = scene.sp1 if sponsor == BROKER else scene.sp2
     node.clients += (custodian_settings("mt", {"MT548": "MT548"}, institution=sponsor),)
-    node.guests = GuestSettings(sponsors=(sponsor,))
+    let_sponsor(node, sponsor)
     return scene, node
 
 

@@ -47,7 +47,7 @@ async def test_a_correction_of_the_counterparty_ends_only_the_message_that_it_me
             report_to(MEMBER, "C2", "C1"),
             report_to("ELSEJPJT", "D1"),
             report_to(MEMBER, "D2", "D1"),
-            rewrite(report_to(MEMBER, "E1"), "79=F1", "79=NOFUND"),
+            rewrite(report_to(MEMBER, "E1"), "|54=1", "|54=Z"),  # rejected
             report_to(MEMBER, "E2", "E1"),
             rewrite(report_to(BIC, "A1"), "34=1", "34=2"),
         ):

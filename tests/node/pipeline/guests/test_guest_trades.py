@@ -54,7 +54,6 @@ async def test_a_guest_broker_goes_by_its_name_and_its_uti_is_the_sponsors(tmp_p
 
 async def test_only_a_sponsors_message_waits_for_its_counterparty(tmp_path):
     scene, node = build_scene(tmp_path)
-    node.clients = (client("broker"),)
     scene.sp2.clients = (client("fix", unknown_code_wait_seconds=600),)
     async with running(scene):
         for raw in (
@@ -95,12 +94,12 @@ async def test_messages_without_parties_cancel_and_replace_those_that_wait(tmp_p
         assert [one.raw for one in node.link.sent if b"UNKNOWN0" in one.raw] == []
 
 
-async def test_a_sponsors_trade_with_a_member_waits_only_with_the_setting(tmp_path):
+async def test_a_sponsors_trade_with_a_member_waits_by_default(tmp_path):
     scene, node = build_scene(tmp_path)
     async with running(scene):
         await node.arrives("broker", rewrite(report(), BIC, "ASMGJPJT", "79=F1", "79=NOFUND"))
-        await until(lambda: node.rows("SELECT 1 FROM refused"))
-        assert list_awaited(node) == []
+        await until(lambda: list_awaited(node))
+        assert [one[1:] for one in list_awaited(node)] == [("NOFUND", ("A1",))]
 
 
 async def test_the_sponsors_order_destroys_a_day_with_its_guest(tmp_path):

@@ -22,7 +22,7 @@ from node.pipeline.terms.code_lookup import MasterDataIndex
 
 NETWORK, DIGEST = founded(SERVED), "a" * 64
 ISO = {"format": "iso20022", "mappings": "iso20022", "reads": {"setr.027.001.05": "setr.027.broker"}}
-ALL = {"all_parties": True}
+ALL, USUAL = {}, {"all_parties": False}
 UNKNOWN, NO_FIRM, TWO_FUNDS = "not a fund account", "your service provider", "different funds, F1, F2"
 MANAGER = "95P::INVE//ASMGJPJT 97A::SAFE//F1"
 
@@ -61,7 +61,7 @@ def with_parties(raw: bytes, parties: str) -> bytes:
     return re.sub(rb"(?s):16R:CONFPRTY.*:16S:CONFPRTY\r\n", "".join(lines).encode(), raw)
 
 
-@pytest.mark.parametrize("reading", [None, ALL])
+@pytest.mark.parametrize("reading", [USUAL, ALL])
 @pytest.mark.parametrize(
     ("parties", "expected"),
     [
@@ -101,7 +101,7 @@ def test_a_confirmation_to_the_provider_needs_one_manager_and_one_fund(parties, 
 )
 def test_only_all_parties_stops_what_the_usual_fields_explain(parties, expected):
     raw = with_parties(confirmation("C1", "F1"), parties)
-    assert_read("F1", raw)
+    assert_read("F1", raw, reading=USUAL)
     assert_read(expected, raw, reading=ALL, counterparties={"F1": RIVAL})
 
 
@@ -173,7 +173,7 @@ def test_the_beneficiary_may_name_the_fund(account, without, expected):
 
 
 @pytest.mark.parametrize(
-    ("number", "reading", "is_fund"), [(1, ALL, True), (0, ALL, False), (1, None, False)]
+    ("number", "reading", "is_fund"), [(1, ALL, True), (0, ALL, False), (1, USUAL, False)]
 )
 def test_a_blocks_own_message_may_have_a_beneficiary(number, reading, is_fund):
     raw = with_beneficiary(fund(1), "F1").replace(b"<CurInstrNb>001", b"<CurInstrNb>00%d" % number)

@@ -8,7 +8,7 @@ from email import message_from_bytes, policy
 
 import pytest_asyncio
 from scenes.messages.messages import report
-from scenes.nodes.guest_scene import NAME, add_guests, load_state, new_guest
+from scenes.nodes.guest_scene import NAME, add_guests, let_sponsor, load_state, new_guest
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.nodes.scene import Scene, running, two_nodes, until
@@ -22,7 +22,6 @@ from scenes.settlement.custodians import custodian_settings
 from node.consortium.network.guest import Guest
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
-from node.consortium.setup.settings import GuestSettings
 from node.pipeline.replica.assembly import business_date
 from node.web.page.guest_mail import GuestMail
 from node.web.page.sources import PageData
@@ -93,7 +92,7 @@ async def provider(tmp_path_factory):
     )
     node = scene.sp1
     node.clients += tuple(custodian_settings("mt", {}, institution=one, name=one.lower()) for one in STAFF)
-    node.guests = GuestSettings(sponsors=tuple(STAFF))
+    let_sponsor(node, *STAFF)
     node.pace = replace(node.pace, watch=1.0)
     node.desk = ActionDispatcher(node.settings, node.network)
     node.today = scene.sp2.today = business_date(node.network)
