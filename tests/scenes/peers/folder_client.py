@@ -12,8 +12,6 @@ class Client:
 
     def __init__(self, folder: Path) -> None:
         folders = {f"{part}_folder": folder / part for part in ("in", "out", "error", "archive")}
-        for one in folders.values():
-            one.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.settings: dict[str, Any] = {
             "kind": "folder",
             "pattern": "*.txt",
@@ -24,6 +22,8 @@ class Client:
         self._files = FolderClient(client="client", **self.settings)
 
     async def __aenter__(self) -> "Client":
+        for one in self._files.folders:
+            one.mkdir(mode=0o700, parents=True, exist_ok=True)
         return self
 
     async def __aexit__(self, *_: object) -> None:
