@@ -22,6 +22,8 @@ class Client:
         self._files = FolderClient(client="client", **self.settings)
 
     async def __aenter__(self) -> "Client":
+        for one in self._files.folders:
+            one.mkdir(mode=0o700, parents=True, exist_ok=True)
         return self
 
     async def __aexit__(self, *_: object) -> None:
