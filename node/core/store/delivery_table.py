@@ -27,11 +27,11 @@ from node.core.store.store import fetch_all
 HELD_BACK = "delivered IS queued - 1"
 """SQL condition: the delivery is held back, so the client has not had it."""
 WITHDRAWN = "withdrawn"
-"""The status of a custodian's message that was taken out of the queue. It is held back for good."""
+"""The status of a custodian's message or a copy that was taken out of the queue. It is held back for good."""
 REPEATED_UPTO = "told again"
 """The setting that names the last delivery that a client may have had from a lost node."""
 
-AGAIN = "~"  # occurs in no other delivery id
+AGAIN = "~"  # only in the id of a resend, before its time, and of a rewritten copy, before a letter
 _WAITING = f"""delivered IS NULL AND {attempt_table.NOT_HELD} AND (kind <> 'result'
     OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""  # noqa: S608 - a constant
 """SQL condition: the delivery can go out. Results wait while another node has signed another ledger."""
@@ -65,6 +65,22 @@ class DispatchedRow(NamedTuple):
     source: str
     raw: bytes
     is_done: bool
+
+
+class UnsentCopy(NamedTuple):
+    """A delivery about another sender's message. position: of the entry that it reports.
+
+    is_of_counterparty: it copies one of that firm's messages. is_waiting: it is not held back.
+    """
+
+    number: int
+    id: str
+    outcome: str
+    status: str
+    source: str
+    position: int
+    is_of_counterparty: bool
+    is_waiting: bool
 
 
 def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
@@ -191,6 +207,33 @@ def mark_withdrawn(connection: sqlite3.Connection, reference: str) -> None:
     connection.execute(declare(query, "delivery", text=1), (reference, WITHDRAWN))
 
 
+def list_unsent_copies(connection: sqlite3.Connection, client: str) -> list[UnsentCopy]:
+    """List what a client has not had of the ledger, except instructions and answers to its own messages."""
+    query = f"""SELECT number, id, outcome, status, source,
+            COALESCE((SELECT position FROM outcome WHERE id = delivery.outcome),
+                (SELECT MAX(position) FROM said WHERE source = delivery.source), -1),
+            outcome = '' AND id NOT GLOB '*-staff-[0-9]*', delivered IS NULL
+        FROM delivery WHERE client = ?1 AND (delivered IS NULL OR {HELD_BACK}) AND (kind = 'copy'
+            OR outcome <> '' AND status NOT GLOB '* instruction'
+            AND NOT EXISTS (SELECT 1 FROM submission WHERE source = delivery.source AND client = ?1))
+        ORDER BY number"""  # noqa: S608 - a constant
+    statement = declare(query, "delivery outcome said submission")
+    return [UnsentCopy(*row) for row in fetch_all(connection, statement, client)]
+
+
+def withdraw_copies(connection: sqlite3.Connection, numbers: Iterable[int]) -> None:
+    """Take deliveries out of the queue, and drop their contents."""
+    query = "UPDATE delivery SET delivered = queued - 1, status = ?, bytes = x'' WHERE number = ?"
+    connection.executemany(declare(query, "delivery", delivery=2), [(WITHDRAWN, one) for one in numbers])
+    attempt_table.delete_finished(connection)
+
+
+def is_delivered(connection: sqlite3.Connection, delivery_id: str) -> bool:
+    """Return whether the client has had the delivery with an id."""
+    query = "SELECT 1 FROM delivery WHERE id = ? AND delivered >= queued"
+    return bool(fetch_all(connection, declare(query, "delivery", text=1), delivery_id))
+
+
 def delete_never_sent(connection: sqlite3.Connection, reference: str) -> None:
     """Delete the deliveries that a replay has made of a message to a custodian that never left."""
     query = """DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.'
@@ -235,7 +278,7 @@ def queue_again(
         query = (
             "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued)"  # noqa: S608 - constants
             f" SELECT id || '{AGAIN}' || ?5, client, kind, outcome, status, source, bytes, ?5 FROM delivery"
-            f" WHERE {which} AND instr(id, '{AGAIN}') = 0 ORDER BY number"
+            f" WHERE {which} AND id NOT GLOB '*{AGAIN}[0-9]*' ORDER BY number"
         )
         values += (epoch_microseconds(),)
     else:
@@ -437,7 +480,7 @@ def list_with_trades(
     """Return number, id, client, kind and trade of some clients' deliveries between two numbers."""
     query = """SELECT number, id, client, kind, (SELECT trade FROM outcome WHERE id = delivery.outcome)
         FROM delivery WHERE number BETWEEN ? AND ? AND client IN (SELECT value FROM json_each(?))
-        ORDER BY number LIMIT ?"""
+        AND status <> 'withdrawn' ORDER BY number LIMIT ?"""
     rows = iter_range(
         connection,
         Series.DELIVERY,

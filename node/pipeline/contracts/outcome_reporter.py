@@ -28,6 +28,7 @@ from node.pipeline.history.generations import find_uti_scope
 from node.pipeline.history.partial_messages import find_partial_messages
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
+from node.pipeline.outbound.retryable import queue_third_party_copies
 from node.pipeline.settlement.instructor import SettlementInstructor
 
 
@@ -81,7 +82,7 @@ class OutcomeReporter:
                 is_final = isinstance(outcome, Result) and finality is Finality.FINAL
                 if is_final and self._network_state.delegation(to.lei, self._sp, outcome.position):
                     assert isinstance(outcome, Result), "it is final"
-                    self._copy_to_third_parties(connection, to.lei, outcome)
+                    queue_third_party_copies(connection, self._deliveries, to.lei, outcome)
                     self._instructing.instruct_result(connection, to.lei, outcome)
                 elif is_final and isinstance(outcome, Result):
                     self._instructing.note_manual_funds(connection, to.lei, outcome)
@@ -94,7 +95,7 @@ class OutcomeReporter:
         if item.kind is WorkKind.THIRD_PARTY:
             assert isinstance(stored, Result), "third parties are told of results alone"
             result = drop_broken_diagnosis(find_latest_final(connection, view, stored), on_error)
-            self._copy_to_third_parties(connection, item.institution, result)
+            queue_third_party_copies(connection, self._deliveries, item.institution, result)
             return
         finality = Finality(item.detail)
         if isinstance(stored, Result) and finality is not Finality.WITHDRAWN and now != finality:
@@ -130,14 +131,6 @@ class OutcomeReporter:
             self._deliveries.queue_answer(
                 connection, to.lei, own, to.secret.day, again, waited, correct=correct_earlier
             )
-
-    def _copy_to_third_parties(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
-        def item() -> WorkItem:
-            subject, key = f"writing the third parties' copy of trade {result.trade}", f"{result.id}/{lei}"
-            return WorkItem(WorkKind.THIRD_PARTY, key, subject, lei, result.trade, position=result.position)
-
-        queue = partial(self._deliveries.queue_third_party_copies, connection, lei, result)
-        self._deliveries.attempt(connection, item, queue)
 
 
 def _recipients(secret: DaySecret) -> tuple[_Recipient, _Recipient]:

@@ -21,8 +21,10 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.store.lifetimes import TABLES, import_owners
 from node.core.store.store import Job, Store, read_setting, save_setting, settings_matching
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.history.client_starts import record_client_starts
 from node.pipeline.inbound.intake import MessageIntake
+from node.pipeline.outbound.copy_scopes import apply_copy_scopes
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
 
@@ -74,7 +76,12 @@ class ClientServices:
         linked = self._filter_open(wanted)
         if self.paused:
             await self.prepare(linked)  # frees the ports of the others
-        await self.outbound.release(leaving)
+        rescoped = (  # no batch that was read from their old queues may be on its way
+            name
+            for name, one in self.clients.items()
+            if get_access_rights(one).copy_scope != get_access_rights(wanted.get(name, one)).copy_scope
+        )
+        await self.outbound.release({*leaving, *rescoped})
         for door in self.doors.values():
             await door.release(leaving)
         await self.inbound.drain(leaving)
@@ -93,6 +100,7 @@ class ClientServices:
     def _serve(self, connection: sqlite3.Connection, wanted: Clients, on_switch: Job[None]) -> None:
         separate_client_data(connection, wanted)
         self.deliveries.serve(wanted)
+        apply_copy_scopes(connection, self.deliveries, wanted)
         on_switch(connection)
 
 

@@ -14,6 +14,7 @@ from canonical.contracts.facade import MessageRecord, message_of, relationship
 from canonical.message import Role
 from canonical.result import Result
 from node.core.store import decrypted_table, outcome_table, raw_table, rejected_deliveries, swift_table
+from node.core.store.delivery_table import UnsentCopy
 from node.core.store.rejected_deliveries import SentDelivery
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.network_reports import ParsedClientReject
@@ -72,7 +73,9 @@ def _find_rejected(
     return named[-1] if len({one.source or one.outcome for one in named}) == 1 else None
 
 
-def find_subject(connection: sqlite3.Connection, deliveries: DeliveryRouter, sent: SentDelivery) -> Subject:
+def find_subject(
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, sent: SentDelivery | UnsentCopy
+) -> Subject:
     """Find what a delivery is about, in the matching's present state."""
     if isinstance(outcome := outcome_table.find(connection, sent.outcome), Result):
         return Subject(outcome.trade)

@@ -11,6 +11,7 @@ SWIFT MT and FIX can end an allocation or figures, or drop a fund in a replaceme
 client that got a copy therefore gets a copy that cancels it.
 """
 
+import re
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
@@ -174,6 +175,12 @@ def build_cancellation_copy(
     """Build the copy that cancels some funds of `earlier`. gone: their indexes, from 0."""
     name = f"{digest(by)[:32]}-{earlier.kind.value}-end"
     return CancellationCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
+
+
+def read_ended_kind(delivery_id: str) -> str | None:
+    """Return the kind of message whose copy a delivery cancels; None if it is no such delivery."""
+    found = re.match(r"\w+-(\w+)-end-", delivery_id)
+    return found[1] if found else None
 
 
 def _earlier(connection: sqlite3.Connection, reference: str, sender: str, like: Message) -> Iterator[Message]:

@@ -10,6 +10,7 @@ from pydantic import BaseModel, TypeAdapter
 from canonical.answer import Answer
 from canonical.encoding import canonical_bytes
 from canonical.message import Message
+from canonical.result import Result
 from canonical.submission import SUBMISSION, Submission
 from node.core.store import outcome_table
 from node.core.store.set_aside import WorkItem, WorkKind, list_failed_for, remove
@@ -125,6 +126,20 @@ def queue_staff_copies(
 
     deliveries.attempt(
         connection, item, partial(deliveries.queue_copies_of_staff, connection, submission, position)
+    )
+
+
+def queue_third_party_copies(
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, lei: str, result: Result
+) -> None:
+    """Queue the drop copies and calculated confirmations of a final result, for an institution's clients."""
+
+    def item() -> WorkItem:
+        subject, key = f"writing the third parties' copy of trade {result.trade}", f"{result.id}/{lei}"
+        return WorkItem(WorkKind.THIRD_PARTY, key, subject, lei, result.trade, position=result.position)
+
+    deliveries.attempt(
+        connection, item, partial(deliveries.queue_third_party_copies, connection, lei, result)
     )
 
 

@@ -42,6 +42,7 @@ from node.pipeline.contracts.versions import MatchingVersion, VersionSelector, i
 from node.pipeline.inbound.client_changes import separate_client_data
 from node.pipeline.inbound.unknown_codes.journal import PURPOSE, restore_waiting
 from node.pipeline.match_workers.pool import MatchWorkerPool
+from node.pipeline.outbound.copy_scopes import apply_copy_scopes
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.host_records import HostRecords, RecordHandler
@@ -92,10 +93,7 @@ async def build_replica(
     handlers = (make_handlers or build_handlers)(settings.sp, network_state, ring, deliveries)
     handlers.governance.ring, handlers.own.guests.settings = ring, settings.guests
     application = EntryApplier(handlers, looks_ahead=True)
-    await store.write(clear_other_alarms)
-    await store.write(application.load_stored)
-    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
-        pass
+    await _resume_stored(store, application, deliveries, clients)
     await _apply_skipped(store, application, deliveries, business_date(network))
     replica = Replica(
         sp=settings.sp,
@@ -118,6 +116,17 @@ async def build_replica(
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
+
+
+async def _resume_stored(
+    store: Store, application: EntryApplier, deliveries: DeliveryRouter, clients: Mapping[str, Client]
+) -> None:
+    """Load the stored state, adapt the queues to the clients' files, and apply the deferred entries."""
+    await store.write(clear_other_alarms)
+    await store.write(application.load_stored)
+    await store.write(partial(apply_copy_scopes, deliveries=deliveries, clients=clients))
+    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
+        pass
 
 
 async def _apply_skipped(

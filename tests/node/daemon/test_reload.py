@@ -1,7 +1,9 @@
 """Settings that change while a node runs: all that is right is taken over at once, or nothing."""
 
 import asyncio
+import re
 import shutil
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -16,6 +18,9 @@ from scenes.peers.mqtt_broker import Broker
 from scenes.tooling.waits import until
 
 from adapters.links.http.access import token_digest
+from node.core.store import delivery_table
+from node.core.store.store import STORE_FILE, read_store
+from node.pipeline.outbound.sender import DeliverySender
 from node.workflow.users.second_factor import TotpStore
 from node.workflow.users.sessions import PageSessions
 
@@ -194,3 +199,32 @@ async def test_a_client_moves_to_another_link(tmp_path: Path) -> None:
             await until(lambda: len(heard) == 1)
             assert "A20261120-1" in heard[0].decode("cp932")
         listening.cancel()
+
+
+@pytest.mark.process
+async def test_a_reload_withdraws_the_copies_of_a_restricted_client(tmp_path: Path, monkeypatch) -> None:
+    """Its sender stops first, so that no copy is on its way while the queue is rewritten."""
+    folder, released, release = tmp_path / "node", list[set[str]](), DeliverySender.release
+    monkeypatch.setattr(
+        DeliverySender, "release", lambda self, names: released.append({*names}) or release(self, names)
+    )
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    bank = BY_API.format(token_digest("one")).replace("[link]", "drop_copy = true\n[link]")
+    bank = re.sub(r"(?m)^(reads|copies) = .*\n", "", bank)
+    (operator.clients / "bank.toml").write_text(f'copies = {{ confirmation = "canonical" }}\n{bank}')
+    server = identity(tmp_path, "api", address="127.0.0.1")
+    with (folder / "node.toml").open("a") as file:
+        file.write(f'[api]\nport = {free_port()}\ncertificate_file = "{server.certificate_file}"\n')
+        file.write(f'key_file = "{server.key_file}"\n')
+
+    def count_waiting() -> int:
+        with closing(read_store(operator.data / STORE_FILE)) as connection:
+            return delivery_table.count_waiting(connection).get("manager-api", 0)
+
+    async with served(folder):
+        shutil.move(folder / "samples/report.fix", folder / "exchange/broker-files/in")
+        await until(count_waiting)
+        operator.replace("clients/bank.toml", "drop_copy = true", 'drop_copy = "agreed"')
+        await operator.reloads()
+        assert (count_waiting(), released) == (0, [{"manager-api"}])
