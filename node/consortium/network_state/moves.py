@@ -49,8 +49,8 @@ class FirmMoves:
 
     def review(self, network: Network) -> None:
         """End the moves of which a node has lost its delegation, so that the other one serves the firm."""
-        for act in self.last.values():
-            if self.find_open(act.institution) and not _is_delegated(act, network):
+        for act in self.list_open():
+            if not _is_delegated(act, network):
                 remains = act.institution in network.served_by(act.target)
                 self._record(act.model_copy(update={"step": MoveStep.FINISH if remains else MoveStep.CANCEL}))
 
@@ -58,6 +58,10 @@ class FirmMoves:
         """Return the latest step of a firm's unfinished move."""
         act = self.last.get(lei)
         return act if act is not None and act.step in _NEXT_STEPS else None
+
+    def list_open(self) -> list[MoveFirm]:
+        """List the latest step of each unfinished move."""
+        return [act for act in self.last.values() if act.step in _NEXT_STEPS]
 
     def find_successor(self, lei: str, sp: str) -> str | None:
         """Return the node that already acts in place of `sp`, whose delegation is about to end."""

@@ -33,6 +33,7 @@ from node.consortium.network.act_descriptions import (
     short_contract,
     shorten_description,
 )
+from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.consortium.network.faults import find_version_problem
 from node.consortium.network.network_file import Member
 from node.consortium.network_state.replay import load_network_state
@@ -178,6 +179,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
         if isinstance(act, ActivateContract) and (text := find_version_problem(act.contract)):
             raise ActSubmissionError(f"{text}: vote for {NEWEST} instead")
         _check_upgrade(view, act)
+        moves = network_state.moves.list_open()
         try:
             network_state.apply(view.settings.sp, act, position, today)
         except ActRejectedError as error:
@@ -185,6 +187,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
                 view.connection, network_state, str(error)
             )
             raise IneffectiveActError(f"this change would have no effect: {error}{remedy}") from error
+        _check_moves_continue(view, network_state, act, moves)
         _check_consent(act)
         if isinstance(act, SetCalendar):
             _check_no_queued_calendar(view, act)
@@ -199,6 +202,25 @@ def _check_upgrade(view: StoreReader, act: GovernanceAct) -> None:
             f"this member's upgrade is not final, and a vote for {short_contract(act.contract)} would close"
             " the way back: run `yakujo node finalize` first"
         )
+
+
+def _check_moves_continue(
+    view: StoreReader, after: NetworkState, act: GovernanceAct, moves: Sequence[MoveFirm]
+) -> None:
+    """Raise if an act ends a move between this provider's nodes, whose queues would then be dropped.
+
+    Another provider's move prevents nothing: it could otherwise block its own revocation or removal.
+    """
+    providers = {one.sp: one.provider for one in view.network_state.now.nodes}
+    for move in () if isinstance(act, MoveFirm) else moves:
+        if providers[move.source] == providers[view.settings.sp] and not after.moves.find_open(
+            move.institution
+        ):
+            cancel = "" if move.step is MoveStep.SWITCH else ", or end it with --cancel"
+            raise ActSubmissionError(
+                f"{view.name_of(move.institution)} is moving from {move.source} to {move.target}, and its"
+                f" queued messages would be lost: first finish `yakujo firm move` at {move.target}{cancel}"
+            )
 
 
 def _check_consent(act: GovernanceAct) -> None:

@@ -2,15 +2,17 @@
 
 import sqlite3
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, nullcontext
 from pathlib import Path
 from typing import Any
 
 import pytest
-from scenes.ledger.governance_acts import admit, revoke
-from scenes.nodes.network_setup import BROKER, identity_of, network
+from scenes.ledger.governance_acts import admit, delegate, revoke
+from scenes.nodes.added_nodes import admit_node
+from scenes.nodes.network_setup import BROKER, INVESTOR, identity_of, network
 
 from node.consortium.network.act import AdmitMember, RemoveMember, encode_act
+from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.data_folder import lock_data_folder
 from node.consortium.setup.node_folder import write_toml
@@ -20,6 +22,7 @@ from node.core.store.seal import seal_path
 from node.core.store.store import STORE_FILE, StoreError, close_store, open_store
 from node.operations.governance.act_submission import (
     ActOutcome,
+    ActSubmissionError,
     IneffectiveActError,
     NoMemberError,
     combine_outcomes,
@@ -180,3 +183,31 @@ def test_of_several_acts_all_are_submitted_or_none(settings: NodeSettings):
     both = [admit("sp4", 1), admit("sp5", 2)]
     assert [one.position for one in submit_acts(settings, both, wait_seconds=0)] == [None, None]
     assert outbox(settings) == [ActEntry(encode_act(act)) for act in both]
+
+
+def move(step: str) -> MoveFirm:
+    return MoveFirm(institution=INVESTOR, source="sp2", target="sp2-b", step=MoveStep(step))
+
+
+@pytest.mark.parametrize(
+    ("steps", "sp", "act", "refusal"),
+    [
+        ("prepare", "sp2", revoke(INVESTOR, "sp2", 2), "would be lost.* at sp2-b, or end it with --cancel$"),
+        ("prepare pause", "sp2-b", revoke(INVESTOR, "sp2", 2), "--cancel$"),
+        ("prepare pause switch", "sp2", revoke(INVESTOR, "sp2-b", 2), "at sp2-b$"),
+        ("prepare pause switch", "sp2", RemoveMember(sp="sp2-b"), "at sp2-b$"),
+        ("prepare pause", "sp2", move("cancel"), None),
+        ("prepare pause", "sp2", delegate(INVESTOR, "sp3", 2), None),
+        ("prepare pause cancel", "sp2", RemoveMember(sp="sp2-b"), None),
+        ("prepare pause switch", "sp1", revoke(INVESTOR, "sp2", 2), None),
+    ],
+)
+def test_a_provider_cannot_cut_off_a_node_during_a_move(settings, running, steps, sp, act, refusal):
+    acts = [("sp2", admit_node("sp2-b")), ("sp2", delegate(INVESTOR, "sp2-b", 1))]
+    acts += [("sp2-b", move(step)) for step in steps.split()]
+    for position, (by, one) in enumerate(acts):
+        row = (position, by, encode_act(one).decode())
+        running.execute("INSERT INTO act VALUES (?, ?, '2026-11-20', ?, 1, NULL)", row)
+    with pytest.raises(ActSubmissionError, match=refusal) if refusal else nullcontext():
+        submit_act(settings.model_copy(update={"sp": sp}), act, wait_seconds=0)
+    assert outbox(settings) == ([] if refusal else [ActEntry(encode_act(act))])
