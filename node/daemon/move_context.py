@@ -20,6 +20,7 @@ from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import STORE_FILE, read_store
 from node.daemon.reload import SettingsReloader
 from node.operations.firm_move.channel import MoveChannel, MoveError
+from node.pipeline.clients.blotter_folder import list_blotter_patterns
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.reporting.inspection.store_reader import StoreReader
@@ -101,6 +102,7 @@ class MoveContext:
 def list_state_files(settings: NodeSettings, lei: str, logins: Sequence[str]) -> dict[str, ReplicatedFiles]:
     """Return the groups of files that a node keeps for a firm: by client, and its own under ""."""
     patterns = [f"{part}/{lei}/*" for part in (saved_layouts.FOLDER, storage.FOLDER)]
+    patterns += list_blotter_patterns(lei)
     patterns += (f"{SIGN_INS}/codes/{glob.escape(one)}.json" for one in logins)
     groups = {"": ReplicatedFiles(settings.data_folder, tuple(patterns))}
     for client in (one for one in settings.clients if one.institution == lei):

@@ -10,6 +10,7 @@ from adapters.link import ReplicatedFiles
 from canonical.guest_ids import derive_guest_prefix
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import Store
+from node.pipeline.clients import blotter_folder
 from node.pipeline.publishing.host_records import RecordHandler
 from node.pipeline.publishing.outbox import remove_public_rows
 from node.pipeline.publishing.replicated_files import FileGroup
@@ -63,8 +64,9 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
         patterns = tuple(
             f"{part}/{one}/*" for one in owners for part in (saved_layouts.FOLDER, storage.FOLDER)
         )
-        uploads = (f"{storage.FOLDER}/",)
-        yield FileGroup(f"{_IN_DATA}/{lei}", lei, ReplicatedFiles(data, patterns), messages=uploads)
+        own = ReplicatedFiles(data, (*patterns, *blotter_folder.list_blotter_patterns(lei)))
+        dated = (f"{storage.FOLDER}/", f"{blotter_folder.FOLDER}/")
+        yield FileGroup(f"{_IN_DATA}/{lei}", lei, own, messages=dated)
     for lei in leis[:1]:  # operators have no institution, so any key serves
         yield FileGroup(
             f"{_IN_DATA}/{SIGN_INS}/", lei, ReplicatedFiles(data / SIGN_INS, ("codes/*.json", RECEIPTS_FILE))

@@ -36,6 +36,7 @@ from node.operations.backup.vault import (
     read_vault_header,
 )
 from node.operations.recovery.generation import GenerationError
+from node.pipeline.clients.blotter_folder import list_blotter_patterns
 from node.pipeline.clients.links import list_state_files
 from node.pipeline.clients.settings_files import files_named_in, named_files
 from node.pipeline.replica.ledger_head import read_ledger_head
@@ -252,7 +253,10 @@ def _copied(settings: NodeSettings, copy: Path) -> tuple[int, int, str]:
 def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath, Path]]:
     """Yield the node's files other than the store, each with its path in the backup."""
     yield from list_settings_files(settings, folder)
-    for path in list_state_files(settings):
+    blotters = (
+        path for pattern in list_blotter_patterns() for path in sorted(settings.data_folder.glob(pattern))
+    )
+    for path in (*list_state_files(settings), *blotters):
         yield PurePosixPath("data") / path.relative_to(settings.data_folder), path
 
 

@@ -1,4 +1,4 @@
-"""A firm's blotters: private files in data/blotters, which reach neither the store nor the ledger."""
+"""A firm's blotters: private files in data/blotters, outside the store. No counterparty can read them."""
 
 import hashlib
 import os
@@ -91,9 +91,17 @@ def receive_blotter(data_folder: Path, client: ClientSettings, arrival: Arrival)
     BlotterFolder(data_folder, client.institution).save_file(origin, arrival.raw, UNREAD)
 
 
+def list_blotter_patterns(lei: str = "*") -> tuple[str, ...]:
+    """Return the patterns, in the data folder, of the files that a backup, a standby and a move take along.
+
+    A file that is read meanwhile is found under the second. The comparison's result is computed anew.
+    """
+    return tuple(f"{FOLDER}/{lei}/*{suffix}" for suffix in (UNREAD, READ))
+
+
 def list_received(data_folder: Path) -> set[str]:
     """Return the ids of all firms' blotters, whether they are read yet or not."""
-    return {one.stem for one in (data_folder / FOLDER).glob("*/*") if one.suffix in (UNREAD, READ)}
+    return {one.stem for pattern in list_blotter_patterns() for one in data_folder.glob(pattern)}
 
 
 def read_blotters_mark(data_folder: Path) -> int:

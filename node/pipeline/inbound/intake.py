@@ -134,6 +134,7 @@ class MessageIntake:
         if (client := self._clients.get(arrival.client)) is not None and client.settings.blotter is not None:
             if arrival.problem is None:
                 await asyncio.to_thread(receive_blotter, self._store.path.parent, client.settings, arrival)
+                await self.replication.copy_files(client.institution.lei)  # ahead of the acknowledgement
                 return
             arrival = replace(arrival, raw=f"{arrival.origin}\n".encode())  # its rows stay out of the store
         if arrival.problem is None:

@@ -14,9 +14,15 @@ from scenes.nodes.standby_hosts import Host, TwoHosts, enabled, take_over, two_h
 from adapters.link import FileLinkSettings
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind
+from node.pipeline.clients.blotter_folder import list_received
 from node.pipeline.publishing import outbox
 
 REJECTED = report("B-BAD", isin="XX0000000000")
+BLOTTER = """format = "delimited"
+message = "trades"
+layout.columns = ["Manager", "Side", "ISIN", "Currency", "Trade Date", "Fund", "Quantity", "Price"]
+table.columns = { Manager = "counterparty" }
+"""
 
 
 def on_ledger(hosts: TwoHosts) -> list[str]:
@@ -138,6 +144,27 @@ async def test_layouts_uploads_and_second_factors_follow_the_active_host(tmp_pat
         (hosts.a.folder / names[2]).unlink()
         await until(lambda: not copies[2].exists())
         assert not any(b"tanaka" in block for (block,) in hosts.scene.sp2.rows("SELECT block FROM archive"))
+
+
+async def test_a_blotter_is_acknowledged_only_once_it_survives_a_takeover(tmp_path: Path):
+    async with two_hosts(tmp_path) as hosts:
+        await hosts.a.stop()
+        (tmp_path / "trades.toml").write_text(BLOTTER)
+        books = client(
+            "investor",
+            institution=BROKER,
+            mappings=str(tmp_path),
+            reads={"trades": "trades"},
+            copies={},
+            blotter={},
+        )
+        hosts.a.clients += (books.model_copy(update={"name": "books"}),)
+        await hosts.a.start()
+        await enabled(hosts)
+        await hosts.a.arrives("books", b"the day's trades")
+        await take_over(hosts, hosts.a, hosts.b)
+        [name] = list_received(hosts.a.folder)
+        assert list_received(hosts.b.folder) == {name}
 
 
 async def test_people_follow_the_active_host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

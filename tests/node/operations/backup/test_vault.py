@@ -24,6 +24,7 @@ from node.operations.backup.vault import (
     decrypt_vault_key,
     read_vault_header,
 )
+from node.pipeline.clients.blotter_folder import DRAFT, READ, UNREAD, BlotterFolder
 
 
 def test_a_piece_is_kept_once_and_comes_back(tmp_path: Path):
@@ -104,6 +105,8 @@ def test_files_named_in_the_settings_are_restored_or_reported(tmp_path: Path):
     (node / "data").mkdir()
     store = node / "data" / STORE_FILE
     close_store(open_store(store), store)
+    for suffix in (READ, UNREAD, DRAFT):
+        BlotterFolder(node / "data", "FIRM").write("books", suffix, b"rows")
     assert yakujo("keys", "reader", tmp_path / "key", "--name", "backups").returncode == 0
     typed = elsewhere / ".." / ".." / "node"  # as from another folder
     taken = yakujo("backup", "take", tmp_path / "vault", typed, "--reader", tmp_path / "key" / "reader.toml")
@@ -111,6 +114,7 @@ def test_files_named_in_the_settings_are_restored_or_reported(tmp_path: Path):
     assert f"outside the node's folder: {elsewhere}. Keep" in taken.stdout
     yakujo("backup", "restore", tmp_path / "vault", tmp_path / "back", "--key", tmp_path / "key")
     assert (tmp_path / "back" / "tls" / "page.pem").read_text() == "page.pem"
+    assert {one.suffix for one in (tmp_path / "back/data/blotters/FIRM").iterdir()} == {READ, UNREAD}
 
 
 @pytest.mark.parametrize("quote", ['"', "'"])

@@ -17,6 +17,7 @@ from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.settings import load_settings
 from node.core.store import internal_errors
+from node.daemon.move_context import list_state_files
 from node.daemon.move_service import MoveService
 from node.daemon.own_membership import find_membership_problems
 from node.operations.backup.settings_copy import read_settings_files
@@ -24,6 +25,8 @@ from node.operations.firm_move.channel import MoveError, list_siblings
 from node.operations.firm_move.firm_settings import FirmSettings, SettingsImport, read_rules
 from node.operations.firm_move.inventory import list_missing, measure_dispatch
 from node.operations.firm_move.outdated_backup import list_missing_firms
+from node.operations.firm_move.state_files import read_pieces
+from node.pipeline.clients.blotter_folder import READ, BlotterFolder
 from node.pipeline.publishing.block_builder import BlockKey
 
 NODE = """sp = "sp2" # the operator's comment
@@ -179,3 +182,14 @@ def test_the_new_node_must_know_each_step_of_an_instruction(
 ):
     own, theirs = ({"instruction": measure_dispatch(one.split())} for one in (new_node, old_node))
     assert bool(list_missing(own, theirs)) == is_missing
+
+
+def test_a_firms_blotters_move_with_it(tmp_path: Path):
+    (tmp_path / "clients").mkdir()
+    (tmp_path / "node.toml").write_text(NODE % INVESTOR)
+    settings = load_settings(tmp_path / "node.toml")
+    settings.data_folder.mkdir()
+    for lei in (INVESTOR, RIVAL):
+        BlotterFolder(settings.data_folder, lei).write("books", READ, lei.encode())
+    pieces = read_pieces(list_state_files(settings, INVESTOR, [])[""], "", 0)
+    assert [one.content for one in pieces] == [INVESTOR.encode()]
