@@ -33,6 +33,14 @@ from node.operations.governance.key_grants import (
     next_secrets,
     user_action_grants,
 )
+from node.pipeline.guests.admission import load_identities
+from node.pipeline.guests.records import (
+    GrantedChange,
+    GrantedIdentities,
+    build_guest_entry,
+    list_guest_changes,
+)
+from node.pipeline.publishing.capabilities import GUEST_HANDOVER, list_lacking
 from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.replica.ledger_head import read_ledger_head
@@ -130,9 +138,30 @@ def build_handover(
         *next_secrets(view, ring, lei),  # first: they show a returning SP that it has missed some
         *build_grants(view, ring, lei, keys.of_day, *days),
     ]
-    actions = user_action_grants(view, lei, keys.of_day, *days)
+    state = view.network_state
+    firms = sorted(state.served_by(view.settings.sp) & {lei, *state.public.list_guests(lei)})
+    actions = [one for firm in firms for one in user_action_grants(view, firm, keys.of_day, *days)]
+    guests = _guest_grants(view, ring, lei, sp)
     # Custodian state goes first: the other SP starts instructing once it has the rest.
-    return [*instruction_grants(view, lei, keys.of_day), *documents, *secrets, *actions]
+    return [*instruction_grants(view, lei, keys.of_day), *documents, *guests, *secrets, *actions]
+
+
+def _guest_grants(view: StoreReader, ring: KeyRing, lei: str, sp: str) -> list[DocumentEntry]:
+    """Build the entries that give another SP a sponsor's guests. Raises SetupError."""
+    state = view.network_state
+    changes = [one for one in list_guest_changes(view.connection, lei) if one.state == "approved"]
+    if not changes:
+        return []
+    if lacking := list_lacking(view.connection, GUEST_HANDOVER, (view.settings.sp, sp)):
+        raise SetupError(
+            f"the firm has guests: repeat the command once {lacking[0]} has upgraded, and has run"
+            " `yakujo node finalize`"
+        )
+    keys = load_identities(view.connection, state, ring, lei)
+    identities = GrantedIdentities(keys={guest: key.private_bytes_raw().hex() for guest, key in keys.items()})
+    # The keys go first, so that the other SP can sign for each guest as soon as it knows of it.
+    steps = (identities, *(GrantedChange(change=one) for one in changes))
+    return [build_guest_entry(state, sp, lei, one) for one in steps]
 
 
 def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:

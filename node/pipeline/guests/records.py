@@ -2,6 +2,9 @@
 
 Each is a private document that only this provider can read, so a restored node and a standby know every
 guest. It has the kind of SSI documents, because an earlier release cannot start with an unknown kind.
+
+A sponsor's next provider cannot judge old proposals again, since the network has changed. So a grant hands it
+each approved change as it was decided, and the keys that sign for the guests.
 """
 
 import sqlite3
@@ -13,10 +16,13 @@ from pydantic import Field, TypeAdapter, ValidationError
 
 from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
+from canonical.guest_ids import is_guest_of
 from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document, new_document
+from node.consortium.encryption.document_store import load_document
 from node.consortium.network_state.guests import store_guest
 from node.consortium.network_state.state import NetworkState
 from node.core.base.identity import is_same_person
+from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import parse_encryption_key
 from node.core.ledger.entry import DocumentEntry
 from node.core.store.store import fetch_all, read_setting, save_setting
@@ -52,10 +58,6 @@ class GuestDecision(Canonical):
     approves: bool
 
 
-GuestStep = GuestProposal | GuestDecision
-_STEP: Final[TypeAdapter[GuestStep]] = TypeAdapter(Annotated[GuestStep, Field(discriminator="kind")])
-
-
 class GuestChange(Canonical):
     """A proposal with the decisions that count. id, position: of its document.
 
@@ -81,8 +83,26 @@ class GuestChange(Canonical):
         return any(is_same_person((name, full_name), (one.person, one.full_name)) for one in steps)
 
 
+class GrantedChange(Canonical):
+    """A change that was approved at another of the sponsor's providers."""
+
+    kind: Literal["granted"] = "granted"
+    change: GuestChange
+
+
+class GrantedIdentities(Canonical):
+    """The guests' private identity keys in hexadecimal, by pseudonym. The store keeps them encrypted."""
+
+    kind: Literal["identities"] = "identities"
+    keys: dict[str, Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]] = Field(repr=False)
+
+
+GuestStep = GuestProposal | GuestDecision | GrantedChange | GrantedIdentities
+_STEP: Final[TypeAdapter[GuestStep]] = TypeAdapter(Annotated[GuestStep, Field(discriminator="kind")])
+
+
 def build_guest_entry(state: NetworkState, sp: str, sponsor: str, step: GuestStep) -> DocumentEntry:
-    """Encrypt a sponsor's proposal or decision as a ledger entry for its provider."""
+    """Encrypt a record about a sponsor's guests as a ledger entry for its provider `sp`."""
     text = _HEAD + canonical_bytes(step)
     keys = (one.encryption_key for one in state.public.by_lei[sponsor].delegations if one.sp == sp)
     document = new_document(state.id, sponsor, sponsor, DocumentKind.STANDING_DETAILS, text)
@@ -95,21 +115,35 @@ def is_guest_document(document: PrivateDocument) -> bool:
 
 
 def apply_guest_document(
-    connection: sqlite3.Connection, state: NetworkState, position: int, document: PrivateDocument
+    connection: sqlite3.Connection,
+    state: NetworkState,
+    position: int,
+    document: PrivateDocument,
+    *,
+    is_own: bool,
 ) -> list[PrivateDocument]:
-    """Store a record from the ledger; return the guests' SSI documents that its approval stands for."""
+    """Store a record from the ledger; return the guests' SSI documents that its approval stands for.
+
+    is_own: this node has published it. Of another provider's records, only a grant counts.
+    """
     name, sponsor = document.id.hex(), document.broker
     try:
         step = _STEP.validate_json(document.text.removeprefix(_HEAD))
     except ValidationError:
         log.warning("guest_change_unreadable", document=name)
         return []
-    if isinstance(step, GuestProposal):
-        change = GuestChange(id=name, sponsor=sponsor, position=position, proposal=step)
-    elif (found := find_guest_change(connection, sponsor, step.about)) and found.state == "pending":
-        change = _decide(state, found, step)
-    else:
-        return []
+    match step:
+        case GuestProposal() if is_own:
+            change = GuestChange(id=name, sponsor=sponsor, position=position, proposal=step)
+        case GuestDecision() if is_own and (found := _find_pending(connection, sponsor, step.about)):
+            change = _decide(state, found, step)
+        case GrantedChange() if _is_new_grant(connection, sponsor, step.change):
+            change = replace(step.change, sponsor=sponsor, position=position)
+        case GrantedIdentities():
+            save_setting(connection, f"guest keys/{sponsor}", name)
+            return []
+        case _:
+            return []
     save_setting(connection, f"guest change/{sponsor}/{change.id}", canonical_bytes(change).decode())
     if change.state != "approved":
         return []
@@ -119,6 +153,18 @@ def apply_guest_document(
         if one.funds or one.details:
             implied += _build_ssi_documents(connection, state, change, one, document)
     return implied
+
+
+def _find_pending(connection: sqlite3.Connection, sponsor: str, name: str) -> GuestChange | None:
+    found = find_guest_change(connection, sponsor, name)
+    return found if found is not None and found.state == "pending" else None
+
+
+def _is_new_grant(connection: sqlite3.Connection, sponsor: str, change: GuestChange) -> bool:
+    """Return whether a granted change is unknown here, and about this sponsor's guests only."""
+    guests = (one.guest for one in change.proposal.updates)
+    is_of_sponsor = all(one.sponsor == sponsor and is_guest_of(one.id, sponsor) for one in guests)
+    return is_of_sponsor and find_guest_change(connection, sponsor, change.id) is None
 
 
 def _decide(state: NetworkState, change: GuestChange, decision: GuestDecision) -> GuestChange:
@@ -154,6 +200,15 @@ def list_fund_changes(state: NetworkState, update: GuestUpdate) -> tuple[FundCha
     """List an update's funds, each with its present record."""
     lei, directory = update.guest.id, FundDirectory(state)
     return tuple(FundChange(fund=one, before=directory.get(lei, one.account)) for one in update.funds)
+
+
+def load_granted_identities(
+    connection: sqlite3.Connection, state: NetworkState, ring: KeyRing, sponsor: str
+) -> dict[str, str]:
+    """Return the identity keys of a sponsor's guests from the last grant. Raises SecretsUnreadableError."""
+    name = read_setting(connection, f"guest keys/{sponsor}")
+    document = load_document(connection, state.id, ring, bytes.fromhex(name)) if name else None
+    return GrantedIdentities.model_validate_json(document.text.removeprefix(_HEAD)).keys if document else {}
 
 
 def find_guest_change(connection: sqlite3.Connection, sponsor: str, name: str) -> GuestChange | None:

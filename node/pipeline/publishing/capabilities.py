@@ -32,7 +32,8 @@ class Capability(NamedTuple):
 DOUBTS: Final = Capability(
     "doubts", "a message that is not applied also holds what its firm sends through another provider"
 )
-CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS,)
+GUEST_HANDOVER: Final = Capability("guest-handover", "a firm keeps its guests when it changes providers")
+CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS, GUEST_HANDOVER)
 """The capabilities of this release. The next release deletes them, since all its members have them."""
 
 PREVIOUS_NAMES: Final = (

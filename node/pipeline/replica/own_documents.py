@@ -45,9 +45,10 @@ class OwnDocumentHandler:
                 store_people_document(connection, position, document)
                 self.removed_users.note_people_record()
         elif is_guest_document(document):
+            self.guests.note_guest_record()
             self.removed_users.note_proposal(position)
-            for one in (
-                apply_guest_document(connection, self._state, position, document) if sp == self._sp else ()
+            for one in apply_guest_document(
+                connection, self._state, position, document, is_own=sp == self._sp
             ):
                 self._apply_ssis(connection, position, one)
         else:
