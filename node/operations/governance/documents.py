@@ -3,9 +3,12 @@
 Only the nodes of the two sides can read such a document.
 """
 
+from collections.abc import Iterator
+
 import tomli_w
 
 from adapters.errors import YakujoError
+from adapters.messages import CodedText
 from canonical.contracts import NEWEST
 from node.consortium.encryption.document import PrivateDocument, encrypt_document
 from node.consortium.encryption.document_store import (
@@ -23,7 +26,8 @@ from node.consortium.setup.key_protection import load_key_protection
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import DocumentEntry
 from node.core.rules.document import RulesDocument
-from node.core.rules.lint import describe_rule_errors
+from node.core.rules.lint import RuleWarning, describe_rule_errors
+from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -113,7 +117,32 @@ def find_signing_problem(view: StoreReader, document: PrivateDocument) -> str | 
     chosen = history.at(read_ledger_head(view.connection).size).contract or history.latest_name
     if text := find_version_problem(chosen):
         return f"{text}: sign rules once the members have voted for {NEWEST}"
-    return describe_rule_errors(rules.rules) or None
+    if text := describe_rule_errors(rules.rules):
+        return text
+    # A fund whose code is mistyped pays the next tariff that fits. A new firm signs before it has any funds.
+    has_funds = FundDirectory(view.network_state).search(rules.investor, limit=1)
+    unknown = list_unknown_funds(view, rules) if has_funds else ()
+    return " ".join(f"{place}: {cause}" for place, cause in unknown) or None
+
+
+def list_unknown_funds(view: StoreReader, document: RulesDocument, viewer: str = "") -> Iterator[RuleWarning]:
+    """Yield the codes that select no fund. Matching knows a fund only by its own code, not by an alias."""
+    rules, directory = document.rules, FundDirectory(view.network_state)
+    tariffs = rules.commission.tariffs if rules.commission else ()
+    lists = {
+        **{f"rules.commission.tariffs[{n}].funds": one.funds for n, one in enumerate(tariffs, start=1)},
+        "rules.consumption_tax.exempt_funds": rules.consumption_tax.exempt_funds,
+        **{f"rules.fees[{n}].exempt_funds": one.exempt_funds for n, one in enumerate(rules.fees, start=1)},
+    }
+    for place, codes in lists.items():
+        for code in codes or ():
+            similar = [one.account.code for one in directory.list_similar(document.investor, code, viewer)]
+            if code in similar:
+                continue
+            if len(similar) == 1:
+                yield place, CodedText("tariff_fund_alias", fund=code, own=similar[0])
+            else:
+                yield place, CodedText("tariff_unknown_fund", fund=code)
 
 
 def format_document(document: PrivateDocument) -> bytes:

@@ -14,7 +14,7 @@ from node.core.rules.document import RulesDocument
 from node.core.rules.lint import RuleWarning, lint_rules
 from node.core.rules.readings import list_doubtful_settings
 from node.core.store.archive_table import count_entries
-from node.pipeline.funds.directory import FundDirectory
+from node.operations.governance.documents import list_unknown_funds
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.renderer import Translator, get_translator
 from node.web.page.rule_labels import ChangedRule, RuleValue, label_rule, list_changed_rules, translate_rule
@@ -74,7 +74,7 @@ def review_rules(
     versions = versions[: len(versions) - len(kept)]
     latest = versions[-1].rules
     warnings = (
-        *_check_funds(store, document, reader.rights.institution),
+        *list_unknown_funds(store, document, reader.rights.institution),
         *_list_lint_warnings(document),
         *_check_currencies(store, document, latest),
     )
@@ -126,25 +126,6 @@ def _compare(version: SignedVersion, new: RulesDocument, say: Translator) -> Rep
     changes += (one for one in every if one.key != "rules.commission" and not one.key.startswith(shown))
     has_same_tariffs = _get_tariffs(old) == _get_tariffs(new.rules)
     return ReplacedVersion(version, None if has_same_tariffs else build_table(old, say, new.rules), changes)
-
-
-def _check_funds(store: StoreReader, document: RulesDocument, viewer: str) -> Iterator[RuleWarning]:
-    """Warn of codes that select no fund. Matching knows a fund only by its own code, not by an alias."""
-    rules, directory = document.rules, FundDirectory(store.network_state)
-    lists = {
-        **{f"{_TARIFFS}[{n}].funds": one.funds for n, one in enumerate(_get_tariffs(rules), start=1)},
-        "rules.consumption_tax.exempt_funds": rules.consumption_tax.exempt_funds,
-        **{f"rules.fees[{n}].exempt_funds": one.exempt_funds for n, one in enumerate(rules.fees, start=1)},
-    }
-    for place, codes in lists.items():
-        for code in codes or ():
-            similar = [one.account.code for one in directory.list_similar(document.investor, code, viewer)]
-            if code in similar:
-                continue
-            if len(similar) == 1:
-                yield place, CodedText("tariff_fund_alias", fund=code, own=similar[0])
-            else:
-                yield place, CodedText("tariff_unknown_fund", fund=code)
 
 
 def _list_lint_warnings(document: RulesDocument) -> Iterator[RuleWarning]:

@@ -23,6 +23,7 @@ from scenes.trading.calculated_trades import AT_10_BP, allocation, execution, in
 
 from canonical.rules import Rules
 from node.operations.governance.signing_requests import SigningRequest
+from node.pipeline.funds.directory import FundDirectory
 from node.web.page import rule_changes_view
 
 pytestmark = pytest.mark.asyncio
@@ -129,6 +130,11 @@ async def test_both_firms_see_the_same_review_and_only_they(sides: Sides, monkey
     manager, reader = await sign_in(sides.manager, "tanaka"), await sign_in(sides.broker, "reader")
     await check_that_an_import_replaces_what_was_typed(manager)
     second = {"2.row": "tariff", "2.funds": "f2, <b>F99", "2.rate": "3 bp"}
+    for command in ("review", "request"):
+        refused = text_of(await press(manager, command, second))
+        assert "write F2. rules.commission.tariffs[2].funds: No fund has the code <b>F99" in refused
+        assert "F1 56,910" not in refused
+    monkeypatch.setattr(FundDirectory, "search", lambda *_, **__: [])  # a node without the funds only warns
     own = text_of(await press(manager, "review", second))
     assert "cannot calculate the trade" in text_of(await press(manager, "review", {"1.funds": "F1"}))
     request = SigningRequest.model_validate_json((await press(manager, "request", second)).text)
