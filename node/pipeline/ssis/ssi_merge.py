@@ -1,5 +1,6 @@
 """Merge the rows of a spreadsheet or an API request into a firm's SSIs, which lose nothing by omission."""
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -29,6 +30,7 @@ from node.pipeline.ssis.ssi_input import (
 )
 
 CHANGES_MAX: Final = 2_000
+_DATE: Final = re.compile(r"\d{1,4}/\d\d?/\d{1,4}|\d\d?-[A-Z][a-z]{2}|[A-Z][a-z]{2}-\d\d|\d+月\d+日")
 _BANKS: Final = {
     "place": VALUES,
     **dict.fromkeys(("agent", "participant", "custodian"), (*SIDE, *CHAIN)),
@@ -139,12 +141,12 @@ def merge_ssi_rows(
     current: Sequence[StandingDetail],
     find_code: Callable[[str], str | None],
     *,
-    normalize: Callable[[str], str] = str,
+    normalize: Callable[[str], str] | None = None,
 ) -> MergedSsis:
     """Work out the changes that rows make. An empty cell keeps its value, and CLEAR deletes it.
 
     current: the firm's approved SSIs. find_code: the fund's code for a code or alias; None if it is unknown.
-    normalize: what the file's reader does to a text, which alone is no change.
+    normalize: what the file's reader does to a text, which alone is no change; None if the rows were typed.
     """
     book, faults, kept = SsiBook(current), list[SsiFault](), 0
     wanted = dict[tuple[Keys, date], StandingDetail]()
@@ -184,7 +186,10 @@ def _build_fault(row: ListRow, name: str, cause: str) -> SsiFault:
 
 
 def _merge_row(
-    row: ListRow, book: SsiBook, find_code: Callable[[str], str | None], normalize: Callable[[str], str]
+    row: ListRow,
+    book: SsiBook,
+    find_code: Callable[[str], str | None],
+    normalize: Callable[[str], str] | None,
 ) -> StandingDetail:
     """Return the SSI, or the end of one, that a row asks for. Raises SsiFieldsError and _RowError."""
     # The row's keys and date, without values, are also the entry that would end its SSI.
@@ -204,13 +209,18 @@ def _merge_row(
         return end
 
     old = format_ssi(before or end)
-    values = {name: _merge_cell(row.cells.get(name, ""), old[name], normalize) for name in VALUES}
+    values = {name: _merge_cell(row.cells.get(name, ""), old[name], normalize or str) for name in VALUES}
     # A row that changes nothing is not checked, so that an export imports even if a fund is now unknown.
     if before is not None and all(old[name] == text for name, text in values.items()):
         return replace(before, since=end.since)
     # No trade carries an unknown code or an alias, so an SSI under it would never be used.
     if code != end.account:
         raise _RowError("unknown_fund", "account")
+    # A spreadsheet changes such values unasked, so only a person who types one can mean it.
+    if normalize is not None and (
+        altered := [name for name in VALUES if is_altered(old[name], values[name])]
+    ):
+        raise _RowError("altered", *altered)
     detail = parse_ssi(format_ssi(end) | values)
     # An entry without values ends an SSI, and that must be asked for in the column `remove`.
     if detail.is_end:
@@ -223,6 +233,15 @@ def _merge_row(
 
 def _merge_cell(cell: str, old: str, normalize: Callable[[str], str]) -> str:
     return old if cell in ("", old, normalize(old)) else "" if cell == CLEAR else cell
+
+
+def is_altered(before: str, after: str) -> bool:
+    """Return whether a code has lost its leading zeros or its digits after the 15th, or has become a date."""
+    if not (before and after) or before == after:
+        return False
+    digits = before.lstrip("0")
+    is_number = before.isdecimal() and after in (digits, digits[:15].ljust(len(digits), "0"))
+    return is_number or bool(_DATE.fullmatch(after) and not _DATE.fullmatch(before))
 
 
 def _list_doubtful(old: Mapping[str, str], new: Mapping[str, str], cells: Mapping[str, str]) -> list[str]:

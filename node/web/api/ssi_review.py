@@ -1,6 +1,5 @@
 """Describe a change of SSIs in advance: the difference, and the trades and instructions touched."""
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import cached_property
@@ -24,14 +23,13 @@ from node.pipeline.settlement.ssi_enrichment import choose_ssi
 from node.pipeline.settlement.ssi_gaps import describe_gaps
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import KEYS, VALUES, format_ssi
-from node.pipeline.ssis.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
+from node.pipeline.ssis.ssi_merge import MergedSsis, SsiBook, SsiFunds, is_altered, merge_ssi_rows
 from node.pipeline.trade_view.stated_funds import read_funds
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
 
 AFFECTED_MAX: Final = 200
-_DATE: Final = re.compile(r"\d{1,4}/\d\d?/\d{1,4}|\d\d?-[A-Z][a-z]{2}|[A-Z][a-z]{2}-\d\d|\d+月\d+日")
 
 
 class SsiValue(OutputModel):
@@ -90,8 +88,8 @@ class SsiReviewer:
         self.funds = SsiFunds(view.network_state, lei)
         self._before = SsiBook(self.current)
 
-    def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] = str) -> MergedSsis:
-        """Work out the changes that rows make."""
+    def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] | None = None) -> MergedSsis:
+        """Work out the changes that rows make. normalize: see `merge_ssi_rows`."""
         return merge_ssi_rows(rows, self.current, self.funds.find_code, normalize=normalize)
 
     def describe_gaps(self, changes: Sequence[StandingDetail]) -> list[tuple[str, str]]:
@@ -108,7 +106,9 @@ class SsiReviewer:
             if self._owner == self._lei:  # a guest's messages carry no SSI
                 affected += self._list_trades(after)
         differences = tuple(self._compare(one, after) for one in changes)
-        suspect = (value for one in differences for value in one.fields if _is_suspect(value))
+        suspect = (
+            value for one in differences for value in one.fields if is_altered(value.before, value.after)
+        )
         return SsiReview(
             differences=differences,
             suspect_values=tuple(dict.fromkeys(suspect)),
@@ -180,16 +180,6 @@ def review_guest_ssis(view: StoreReader, updates: Iterable[GuestUpdate], today: 
     for one in updates:
         if one.details and one.guest.id in view.network_state.public.sponsors:
             yield SsiReviewer(view, one.guest.id, today).review(one.details)
-
-
-def _is_suspect(value: SsiValue) -> bool:
-    """Return whether a code has lost its leading zeros or its digits after the 15th, or has become a date."""
-    before, after = value.before, value.after
-    if not (before and after) or before == after:
-        return False
-    digits = before.lstrip("0")
-    is_number = before.isdecimal() and after in (digits, digits[:15].ljust(len(digits), "0"))
-    return is_number or bool(_DATE.fullmatch(after) and not _DATE.fullmatch(before))
 
 
 def _choose(book: SsiBook, traded: Traded) -> object:

@@ -128,12 +128,20 @@ async def test_one_person_with_a_token_changes_no_ssi(firms: dict[str, Desk]):
     assert row in (await api(firm, INVESTOR))["ssis"]
 
 
-async def test_the_review_warns_of_an_account_that_a_spreadsheet_has_altered(firms: dict[str, Desk]):
-    for account, warns in (("00111", False), ("111", True), ("1-2", False), ("2-Jan", True)):
-        review = await change(
-            firms[INVESTOR], SSI | {"account": "F2", "market": "GB", "safekeeping": account}
-        )
-        assert ("A spreadsheet may have altered it" in review) is warns
+@pytest.mark.parametrize(
+    ("market", "account", "altered"),
+    [("GB", "00111", "111"), ("FR", "1-2", "2-Jan"), ("IT", "1234567890123456", "1234567890123450")],
+)
+async def test_an_account_that_a_spreadsheet_has_altered_must_be_typed(firms, market, account, altered):
+    firm, row = firms[INVESTOR], SSI | {"account": "F2", "market": market}
+    assert "A spreadsheet" not in await change(firm, row | {"safekeeping": account})
+    row |= {"safekeeping": altered}
+    file = f"{','.join(row)}\n{','.join(row.values())}\n".encode()
+    review = (await firm.clerk.drop("/settlement/import", "a.csv", file)).text
+    assert "Format the cell as text, and type the value again" in review
+    assert 'name="changes"' not in review
+    typed = await api(firm, INVESTOR, ssis=[row], preview=True)
+    assert [one["after"] for one in typed["suspect_values"]] == [altered]
 
 
 async def test_a_contradicted_instruction_is_kept_or_replaced(scene: Scene, firms: dict[str, Desk]):
