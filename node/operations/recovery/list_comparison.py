@@ -5,8 +5,9 @@ leaves one trade unsettled and later cancels the wrong instruction. Each row mus
 
 - The node has sent its reference: there is nothing to do.
 - It names a held instruction: their terms must be equal.
-- Otherwise it takes the first free held instruction with its terms, but only if all of those would settle
-  alike. If they differ in something that the list does not state, a person chooses.
+- Otherwise it must state its security and direction too: its own trade may not have been resent, and another
+  may share the other terms. It takes the first free held instruction with its terms, but only if all of those
+  would settle alike. If they differ in something that the list does not state, a person chooses.
 """
 
 import sqlite3
@@ -24,6 +25,7 @@ from node.pipeline.settlement.holds import HoldReason, list_undismissed
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 
 _LIVE: Final = (Standing.INSTRUCTED, Standing.SETTLED, Standing.KEPT, Standing.CANCELLING)
+_IDENTIFYING: Final = ("ISIN", "direction")
 _ADD_TERMS: Final = (
     "add the custodian's quantity, amount, date and account, as in 100 2510.50 2027-01-05 1234567"
 )
@@ -102,7 +104,11 @@ class _Comparison:
         """Pair rows with unknown references. candidates: by their required terms."""
         groups = defaultdict[frozenset[object], list[ListedInstruction]](list)
         for row in rows:
-            if self._admit(row, f"this node has no instruction {row.reference}: {_ADD_TERMS}"):
+            if not self._admit(row, f"this node has no instruction {row.reference}: {_ADD_TERMS}"):
+                continue
+            if lacking := " and ".join(name for name in _IDENTIFYING if name not in row.terms):
+                self._reject(row, f"{row.reference} may be another trade's: add a column for its {lacking}")
+            else:
                 groups[frozenset(row.terms.items())].append(row)
         for equal in sorted(groups.values(), key=lambda some: -len(some[0].terms)):  # the most precise first
             free = (

@@ -1,6 +1,7 @@
 """Custodians' lists, and cancellations during and after a quarantine."""
 
 import io
+import re
 import shutil
 from contextlib import closing
 from datetime import UTC, datetime
@@ -59,6 +60,7 @@ async def test_an_instruction_that_the_custodian_had_already_is_cancelled_by_han
         assert ("no cancellation was sent" in title, list_sent(scene.sp2)) == (True, [])
 
 
+ISIN, HEAD = "JP3633400001", "Reference,Quantity,Amount,Date,Account,"
 THEIRS = ["Y000000000000001", "Y000000000000002"]
 
 
@@ -76,6 +78,10 @@ def write_lines(held: list, form: str = "{} {} {} {} {}") -> str:
     )
 
 
+def write_list(held: list, form: str = "{},{},{},{},{}", isin: str = ISIN, side: str = "RECE") -> str:
+    return f"{HEAD}ISIN,Side\n" + write_lines(held, f"{form},{isin},{side}")
+
+
 def pair(scene, content: str | bytes) -> Quarantine:
     with viewed(scene.sp2) as view:
         raw = content.encode() if isinstance(content, str) else content
@@ -88,18 +94,36 @@ async def test_a_list_is_paired_by_its_terms_however_it_is_saved(tmp_path: Path)
         book, saved = Workbook(), io.BytesIO()
         for theirs, one in zip(THEIRS, held, strict=True):
             sheet = book.create_sheet()
-            sheet.append(["Reference", "Your ref", "Account", "Qty", "Amount", "Settlement Date"])
             sheet.append(
-                ["C-1", theirs, one.own_account, one.quantity, one.net.amount, one.terms.settlement_date]
+                ["Reference", "Your ref", "Account", "Qty", "Amount", "Settlement Date", "ISIN", "Side"]
+            )
+            sheet.append(
+                [
+                    "C-1",
+                    theirs,
+                    one.own_account,
+                    one.quantity,
+                    one.net.amount,
+                    one.terms.settlement_date,
+                    ISIN,
+                    "Buy",
+                ]
             )
         book.save(saved)
-        japanese = write_lines(held, '{4},{3:%Y/%m/%d},"{2:,}","{1:,}",{0},買')
+
+        def choose(lines: str, gap: str) -> str:
+            return re.sub(
+                "|".join(THEIRS), lambda at: at[0] + gap + held[THEIRS.index(at[0])].reference, lines
+            )
+
+        japanese = write_lines(held, '{4},{3:%Y/%m/%d},"{2:,}","{1:,}",{0},買,' + ISIN)
         for content in (
-            write_lines(held),
-            write_lines(held, "{}\t{:,}\t{:,}\t{:%Y%m%d}\t{}").encode("utf-16"),
-            "\ufeffRef;Quantity;Net amount;Value date;Account\n"
-            + write_lines(held, "{};{};{},00;{:%d.%m.%Y};{}"),
-            f"未決済一覧\n口座番号,決済日,決済金額,数量,参照番号,売買\n{japanese}合計,,1,1,,\n".encode(
+            write_list(held),
+            choose(write_lines(held), " "),
+            choose(write_lines(held, "{}\t{:,}\t{:,}\t{:%Y%m%d}\t{}"), "\t").encode("utf-16"),
+            "\ufeffRef;Quantity;Net amount;Value date;Account;ISIN;Direction\n"
+            + write_lines(held, "{};{};{},00;{:%d.%m.%Y};{};" + f"{ISIN};Receive"),
+            f"未決済一覧\n口座番号,決済日,決済金額,数量,参照番号,売買,ISIN\n{japanese}合計,,1,1,,,\n".encode(
                 "cp932"
             ),
             saved.getvalue(),
@@ -114,15 +138,18 @@ async def test_a_list_is_paired_by_its_terms_however_it_is_saved(tmp_path: Path)
 async def test_a_row_that_is_not_accounted_for_releases_nothing(tmp_path: Path):
     async with running(scene := with_custodian(tmp_path)):
         held = await hold_trade(scene)
-        chosen, head = f"{THEIRS[0]} {held[0].reference}", "Reference,Quantity,Amount,Date,Account,"
+        chosen, head = f"{THEIRS[0]} {held[0].reference}", HEAD
         for content, cause in (
             (chosen, "add the custodian's quantity"),
             (f"{chosen} 1 2 2099-01-05 X", r"(?s)quantity 1,.*amount 2,.*2099-01-05,.*account X,"),
-            (write_lines(held, "{} {} {}.5 {} {}"), "the custodian has the amount 56972601.5"),
+            (write_list(held, "{},{},{}.5,{},{}"), "the custodian has the amount 56972601.5"),
             (write_lines(held) * 2, "line 3: Y000000000000001 is listed twice"),
-            (write_lines([held[0]] * 2), "line 2: no held instruction is left"),
-            (f"{head}ISIN\n" + write_lines(held, "{},{},{},{},{},US0378331005"), "has the ISIN US"),
-            (f"{head}Side\n" + write_lines(held, "{},{},{},{},{},DELI"), "has the direction deliver"),
+            (write_list([held[0]] * 2), "line 3: no held instruction is left"),
+            (write_list(held, isin="US0378331005"), "has the ISIN US"),
+            (write_list(held, side="DELI"), "has the direction deliver"),
+            (write_lines(held), "line 1: .* may be another trade's: .* its ISIN and direction\n"),
+            (write_list(held, isin=""), "for its ISIN\n"),
+            (write_list(held, side=""), "for its direction\n"),
             (f"{head}Status\n" + write_lines(held, "{},{},{},{},{},Cancelled"), "delete the line once"),
             (f"{head}\n" + write_lines(held, ",{1},{2},{3},{4},"), "line 2: write the instruction's ref"),
         ):
@@ -137,16 +164,16 @@ async def test_equal_terms_are_paired_only_if_the_instructions_would_settle_alik
         first, second = await hold_trade(scene)
         twins = [first, first.model_copy(update={"reference": second.reference})]
         monkeypatch.setattr("node.operations.recovery.list_comparison._list_candidates", lambda *_: twins)
-        assert list(pair(scene, write_lines(twins)).known_as.values()) == THEIRS
-        twins[1] = twins[1].model_copy(update={"movement": "deliver"})
-        with pytest.raises(SettingsError, match="fit, but differ in: side"):
-            pair(scene, write_lines(twins))
+        assert list(pair(scene, write_list(twins)).known_as.values()) == THEIRS
+        twins[1] = twins[1].model_copy(update={"place": "BOJPJPJT"})
+        with pytest.raises(SettingsError, match="fit, but differ in: parties"):
+            pair(scene, write_list(twins))
 
 
 @pytest.mark.parametrize("is_restored", [False, True])
 async def test_a_paired_instruction_is_answered_and_cancelled_like_any_other(tmp_path: Path, is_restored):
     async with running(scene := with_custodian(tmp_path)):
-        await restart(scene.sp2, pair(scene, write_lines(await hold_trade(scene))))
+        await restart(scene.sp2, pair(scene, write_list(await hold_trade(scene))))
         await scene.settled()
         if is_restored:
             await scene.sp2.stop()
@@ -165,7 +192,7 @@ async def test_a_paired_instruction_is_answered_and_cancelled_like_any_other(tmp
 
 async def test_a_trade_that_is_cancelled_during_the_comparison_is_cancelled_at_the_custodian(tmp_path: Path):
     async with running(scene := with_custodian(tmp_path)):
-        state = pair(scene, write_lines(await hold_trade(scene)))
+        state = pair(scene, write_list(await hold_trade(scene)))
         await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
         await restart(scene.sp2, state)
         await until(lambda: len(list_sent(scene.sp2)) == 2)
