@@ -3,7 +3,14 @@
 `journal_notation` explains the texts.
 """
 
+from datetime import date
+from decimal import Decimal
+
+import pytest
 from journal_notation import AFFIRMED, REDUCED, REPRICED, deals, describe_conflicts
+
+from canonical.journal.entry import Line
+from canonical.journal.working_orders import covers
 
 ORDERED = "S order=O1; affirm S"
 BUST = "report_changed E"
@@ -107,3 +114,20 @@ BUST = "report_changed E"
 )
 def test_the_reports_that_remain_after_a_change_must_cover_the_trade(text, expected):
     assert describe_conflicts(text) == expected
+
+
+@pytest.mark.parametrize(
+    ("price", "steps", "is_covered"),
+    [
+        ("100.009", ("0.01", "0.001"), True),
+        ("99.991", ("0.001", "0.01"), True),
+        ("100.01", ("0.01", "0.01"), False),
+        ("99.99", ("0.01", "0.01"), False),
+    ],
+)
+def test_a_working_orders_total_covers_a_booking_only_within_a_price_step(price, steps, is_covered):
+    reported, booked = (
+        Line("", Decimal(700), Decimal(one), Decimal(step), date(2026, 11, 25))
+        for one, step in zip(("100", price), steps, strict=True)
+    )
+    assert covers(reported, booked) is is_covered

@@ -29,6 +29,7 @@ from node.cli.trace_summary import describe_held_back
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.unapplied_messages import FileProgress
+from node.pipeline.settlement.queued_instructions import QueueReview
 from node.pipeline.settlement.withdrawals import list_untaken
 from node.reporting.inspection.trade_trace import trace
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
@@ -140,6 +141,18 @@ async def test_a_cancelled_trade_never_leaves_and_a_held_one_delays_no_other(fir
     await firms.answer(2)
     firms.expect_only(2, 3)
     assert await firms.read_queue() == []
+
+
+async def test_an_unapplied_correction_stops_the_queued_instructions_of_an_unchanged_trade(
+    tmp_path, monkeypatch
+):
+    """The node has noticed no outage, as with a slow link, so only the short check at departure sees it."""
+    monkeypatch.setattr(QueueReview, "note_change", lambda *_: None)
+    async with running((firms := Outage(tmp_path)).scene):
+        firms.cut(BROKER, INVESTOR)
+        await firms.play(1, f"{SOUND} miscorrect")
+        await firms.reconnect()
+        firms.expect_only()
 
 
 async def test_the_history_says_why_a_withdrawn_instruction_was_not_sent(firms):

@@ -12,9 +12,15 @@ from scenes.messages.messages import block, file, fragment
 from scenes.nodes.network_setup import client
 from scenes.page.chromium import barriers, chromium, signed_in
 from scenes.page.data_cures import approve
+from scenes.page.page_users import person
+from scenes.page.page_views import viewing
 from scenes.settlement.instructed_custodians import find_matches
 from scenes.tooling.fixed_date import TRADE_DAY
 from scenes.trading.corrected_tariffs import AT_10
+
+from node.pipeline.clients.canonical_client import build_client
+from node.workflow.uploads.correction_preview import read_request
+from node.workflow.uploads.storage import load_upload, save_upload
 
 pytestmark = pytest.mark.starts_at(TRADE_DAY)
 BOTH, NOTHING = [AT_10, AT_10], [[], []]
@@ -379,6 +385,39 @@ async def test_a_later_row_has_the_last_word_on_a_faulty_correction(tmp_path):
         assert (await manager.clerk.post(f"{path}/now", **form)).to.endswith("=changed")
         await firms.broker.arrives(confirm("S1"))
         assert firms.broker.status("S1") == "MAGR"  # at the first date
+
+
+async def test_a_user_with_one_clients_rights_cannot_read_anothers_message(tmp_path):
+    async with open_firms(tmp_path) as firms:
+        node = firms.broker.node
+        await firms.broker.arrives(confirm("S1", BAD_DATE))
+        [item] = await firms.broker.queue("rejected")
+        async with viewing(node) as page:
+            for name, may_read in (("broker", True), ("xml", False)):
+                user = person("sato", "", "act", client=build_client(client(name), node.network, "YKJOJPJT"))
+                assert ("56972601" in (await page.text(item["link"], user)).replace(",", "")) is may_read
+
+
+async def test_a_correction_is_not_sent_once_its_warning_names_another_repeat(tmp_path):
+    async with open_firms(tmp_path) as firms:
+        broker = firms.broker
+        await broker.arrives(FAULTY)
+        form = await broker.fill(path := await broker.preview(DATE))
+        await broker.arrives(without_order("S2", *OTHER_FUNDS))
+        assert (await broker.clerk.post(f"{path}/now", **form, further="Y")).to.endswith("=changed")
+        assert await broker.correct(DATE, further="Y") == "done"
+
+
+async def test_a_saved_correction_cannot_change_a_cell_that_the_form_does_not_offer(tmp_path):
+    async with open_firms(tmp_path) as firms:
+        broker, data = firms.broker, firms.broker.node.folder
+        await broker.arrives(FAULTY)
+        upload = load_upload(data, broker.lei, (await broker.preview(DATE)).rpartition("/")[2])
+        request = read_request(upload)
+        request = request.model_copy(update={"texts": request.texts | {'["755"]': "S9"}})
+        page = await broker.screen(f"/send/{save_upload(data, broker.lei, request.to_upload('S1'))}")
+        assert "another kind of message" in text_of(page)
+        assert not page.xpath(".//form[contains(@action, '/now')]")
 
 
 async def test_only_the_form_makes_a_correction(tmp_path):
