@@ -3,8 +3,7 @@
 Before the start:
     preflight                                  `yakujo check`, with the other modules of this group
     ports, link_checks, outside_folders        free ports, clients' peers and keys, and their folders
-    example_values, approval_limits,           leftover example values, limits without a currency, and
-    profile_checks                             profiles that can hold
+    example_values, profile_checks             leftover example values, and profiles that can hold
     trial_checks                               what this release would do with recent work
     interpreter                                detects a slow build of Python
 

@@ -45,7 +45,6 @@ from node.core.store.migrations import FIRST_VERSION
 from node.core.store.sqlite_version import SqliteTooOldError, require_sqlite
 from node.core.store.store import STORE_FILE, StoreError, fetch_all
 from node.core.store.write_lock import has_reset_bug
-from node.daemon.approval_limits import find_bare_limits
 from node.daemon.example_values import find_example_values
 from node.daemon.interpreter import PythonBuild, measure_interpreter
 from node.daemon.link_checks import check_links
@@ -432,7 +431,6 @@ def _page(settings: NodeSettings, network_state: NetworkState) -> Iterator[Prefl
         yield _error("page", fault)
     for text in find_unserved_users(entries, network_state.served_by(settings.sp)):
         yield _warning("page", text)
-    yield from (_warning("page", text) for text in find_bare_limits(settings, network_state.now))
     many = "1 person" if len(entries) == 1 else f"{len(entries)} people"
     yield _ok("page", f"{list_origins(settings.page)[0]}, for {many}")
 

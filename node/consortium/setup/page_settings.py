@@ -12,7 +12,6 @@ from pydantic import (
     ConfigDict,
     Field,
     IPvAnyNetwork,
-    TypeAdapter,
     field_validator,
     model_validator,
 )
@@ -41,7 +40,6 @@ SignOutUrl = Annotated[
     ),
 ]
 Limit = Annotated[Decimal, Field(ge=0)]
-_LIMIT, _LIMITS = TypeAdapter[object](Limit), TypeAdapter[object](dict[Currency, Limit])
 EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - hosts that mean all interfaces
 
 
@@ -78,24 +76,28 @@ class ApprovalSettings(BaseModel):
     """A four-eyes rule: which of an institution's actions a second user must approve before sending.
 
     acts: the kinds of action, however they are sent (node.workflow.trade_actions.effect); all if empty.
-    above: the threshold for the trade's amount, before or after the action: by currency, or one for all.
+    above: the threshold for the trade's amount, before or after the action, by currency.
     """
 
     model_config = CLOSED
 
     institution: Lei
     acts: tuple[Act, ...] = ()
-    above: Limit | dict[Currency, Limit] = Decimal(0)
+    above: dict[Currency, Limit] = {}
 
     @field_validator("above", mode="before")
     @classmethod
-    def _number_or_table(cls, given: object) -> object:
-        """Validate only the form that was given, so that an error does not list the other."""
-        return (_LIMITS if isinstance(given, dict) else _LIMIT).validate_python(given)
+    def _require_currencies(cls, given: object) -> object:
+        """Refuse one number for all currencies: a limit that is meant in yen would let dollars pass."""
+        if given in (0, "0"):  # the same in every currency
+            return {}
+        if not isinstance(given, dict):
+            raise ValueError("give each currency its limit, as in above = { JPY = 25000000, USD = 150000 }")
+        return given
 
     def limit_in(self, currency: str) -> Decimal:
         """Return the amount from which an action needs approval: zero in a currency that is not listed."""
-        return self.above.get(currency, Decimal(0)) if isinstance(self.above, dict) else self.above
+        return self.above.get(currency, Decimal(0))
 
 
 class ProxySettings(BaseModel):

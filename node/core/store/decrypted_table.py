@@ -427,17 +427,6 @@ def last_of_day(
     return next(iter(fetch_all(connection, statement, position, limit, sender)), None)
 
 
-def list_recent_currencies(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
-    """List the trade and settlement currencies of an institution's trades in the last `limit` submissions."""
-    query = """SELECT DISTINCT field.atom
-        FROM (SELECT expand(submission) AS submission FROM main.said WHERE fault IS NULL
-            ORDER BY position DESC LIMIT ?) AS recent,
-            json_tree(recent.submission) AS field
-        WHERE instr(recent.submission, ?) AND field.key IN ('currency', 'settlement_currency')
-        AND field.type = 'text' ORDER BY 1"""
-    return [currency for (currency,) in fetch_all(connection, declare(query, "said"), limit, institution)]
-
-
 def find_sources(connection: sqlite3.Connection, name: str) -> list[str]:
     """Return the sources of the messages with a reference or its short form, and of its later, dated uses."""
     query = """SELECT source FROM reference JOIN said USING (position)

@@ -49,7 +49,9 @@ def test_a_running_node_of_an_earlier_release_is_checked_with_its_ledger(tmp_pat
         mapping.read_text().replace("[table.answers]", '[table.answers]\n"action_code:R" = "cancel"')
     )
     with (node / "node.toml").open("a") as file:
-        file.write(f'\n[[page.approvals]]\ninstitution = "{MANAGER}"\nacts = ["correct"]\nabove = 5\n')
+        file.write(
+            f'\n[[page.approvals]]\ninstitution = "{MANAGER}"\nacts = ["correct"]\nabove = {{ JPY = 5 }}\n'
+        )
     (node / "node.toml").write_text((node / "node.toml").read_text().replace("approvals = []\n", ""))
     with closing(sqlite3.connect(node / "data/yakujo.db")) as writer:
         writer.execute("BEGIN IMMEDIATE")

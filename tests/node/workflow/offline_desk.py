@@ -153,7 +153,7 @@ class OfflineDesk(DryRun):
 
     def require_approval(self, *acts: str, above: int = 0) -> None:
         """Give the manager a two-person rule."""
-        rule = ApprovalSettings(institution=INVESTOR, acts=acts, above=above)
+        rule = ApprovalSettings(institution=INVESTOR, acts=acts, above={"JPY": above})
         self.configure(page=PageSettings(port=1, approvals=(rule,)))
 
     def instruct(self) -> None:

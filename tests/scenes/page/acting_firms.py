@@ -4,7 +4,6 @@ import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, closing, contextmanager
 from dataclasses import dataclass
-from decimal import Decimal
 from typing import Any
 
 import pytest
@@ -112,7 +111,7 @@ class Desk:
     @contextmanager
     def requiring(self, act: str, above: int = 0) -> Iterator[None]:
         """Require a colleague's approval for one kind of action."""
-        rule = ApprovalSettings(institution=self.lei, acts=(Act(act),), above=Decimal(above))
+        rule = ApprovalSettings(institution=self.lei, acts=(Act(act),), above={"JPY": above})
         page = PageSettings(port=1, approvals=(rule,))
         self.node.desk.apply_settings(self.node.settings.model_copy(update={"page": page}))
         try:

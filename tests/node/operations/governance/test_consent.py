@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from scenes.ledger.governance_acts import DAY, NEXT_DAY, enact, signed
-from scenes.messages.messages import fix
 from scenes.nodes.network_setup import BROKER, INVESTOR, identity_of, lei, network
 from scenes.nodes.running_node import Daemon, as_data, free_ports, until, yakujo
 
@@ -135,36 +134,27 @@ def test_an_older_members_admission_gets_no_vote_and_is_named_if_it_passes(node:
     assert load_rules(tmp_path / "rules.toml").rules == LENIENT
 
 
-@pytest.fixture(scope="module")
-def with_dollars(node: Daemon) -> Daemon:
-    """The node, with an open trade in yen that settles in dollars."""
-    sample = (node.folder / "samples" / "report.fix").read_text().strip().strip("\x01").split("\x01")
-    fields = list[tuple[str, str]]()
-    for tag, _, value in (one.partition("=") for one in sample[2:-1]):
-        fields.append((tag, value))
-        fields += [("737", str(int(value) // 150)), ("736", "USD")] if tag == "154" else []
-    (node.folder / "dollars.fix").write_bytes(fix(*fields))
-    node.drop("broker-files", node.folder / "dollars.fix")
-    until(lambda: as_data("trade", "list", node.folder))
-    return node
-
-
 @pytest.mark.parametrize(
     ("above", "expected"),
-    [("25000000", "trades in JPY, USD"), ("{ JPY = 25000000 }", None), ("0", None), ("{ YEN = 1 }", "YEN")],
+    [
+        ("25000000", "give each currency its limit"),
+        ("{ JPY = 25000000 }", None),
+        ("0", None),
+        ('"0"', None),
+        ("{ YEN = 1 }", "YEN"),
+    ],
 )
-def test_check_warns_of_one_limit_for_several_currencies(
-    with_dollars: Daemon, above: str, expected: str | None
-):
-    file = with_dollars.folder / "node.toml"
+def test_check_refuses_a_limit_without_a_currency(node: Daemon, above: str, expected: str | None):
+    file = node.folder / "node.toml"
     before = file.read_text()
     file.write_text(
         before.replace("approvals = []", f'approvals = [{{institution = "{MANAGER}", above = {above}}}]')
     )
-    ended = yakujo("check", with_dollars.folder, "--json")
+    ended = yakujo("check", node.folder, "--json")
     file.write_text(before)
     text = ended.stdout + ended.stderr
     assert expected in text if expected else "above" not in text, text
+    assert ended.returncode or not expected
 
 
 @pytest.mark.parametrize("key", ['block.side = "NUFM"', 'fund.instrument = "CPOP"'])

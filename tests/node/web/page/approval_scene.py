@@ -1,7 +1,6 @@
 """A firm whose actions need a second person's approval."""
 
 import re
-from decimal import Decimal
 
 from scenes.nodes.network_setup import INVESTOR
 from scenes.page.page_browser import Browser, Page
@@ -14,7 +13,7 @@ PEOPLE = (
     person("suzuki", INVESTOR, "approve"),
     person("mori", INVESTOR, "act"),
 )
-RULE = ApprovalSettings(institution=INVESTOR, acts=(Act.ACCEPT, Act.AFFIRM), above=Decimal(1_000_000))
+RULE = ApprovalSettings(institution=INVESTOR, acts=(Act.ACCEPT, Act.AFFIRM), above={"JPY": 1_000_000})
 PAGE = PageSettings(port=1, approvals=(RULE,))
 
 

@@ -57,7 +57,7 @@ class Firm(NamedTuple):
 
     def require(self, *acts: str) -> None:
         """Ask for a second person for these actions, from the threshold on."""
-        rule = ApprovalSettings(institution=self.lei, acts=tuple(map(Act, acts)), above=THRESHOLD)
+        rule = ApprovalSettings(institution=self.lei, acts=tuple(map(Act, acts)), above={"JPY": THRESHOLD})
         page = PageSettings(port=1, approvals=(rule,))
         self.desk.apply_settings(self.node.settings.model_copy(update={"page": page}))
 

@@ -2,7 +2,6 @@
 
 import asyncio
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
-from decimal import Decimal
 from hashlib import sha256
 from itertools import count
 
@@ -86,7 +85,7 @@ class Firm(Desk):
     @contextmanager
     def requiring_all(self, above):
         """Require a colleague's approval for everything from an amount on."""
-        page = PageSettings(port=1, approvals=(ApprovalSettings(institution=self.lei, above=Decimal(above)),))
+        page = PageSettings(port=1, approvals=(ApprovalSettings(institution=self.lei, above={"JPY": above}),))
         self.node.desk.apply_settings(self.node.settings.model_copy(update={"page": page}))
         yield
         self.node.desk.apply_settings(self.node.settings)

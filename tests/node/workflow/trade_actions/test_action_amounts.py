@@ -88,24 +88,21 @@ def test_no_action_agrees_to_a_mistyped_amount(net: int, expected: list[int]):
 
 
 @pytest.mark.parametrize(
-    ("amounts", "waits", "waits_with_one_number"),
+    ("amounts", "waits"),
     [
-        ({"JPY": 24_999_999}, False, False),
-        ({"JPY": 25_000_000}, True, True),
-        ({"USD": 149_999}, False, False),
-        ({"USD": 24_090_000}, True, False),
-        ({"GBP": 1}, True, False),
-        ({"USD": 160_000, "JPY": 24_000_000}, True, False),
-        ({}, True, True),
+        ({"JPY": 24_999_999}, False),
+        ({"JPY": 25_000_000}, True),
+        ({"USD": 149_999}, False),
+        ({"USD": 24_090_000}, True),
+        ({"GBP": 1}, True),
+        ({"USD": 160_000, "JPY": 24_000_000}, True),
+        ({}, True),
     ],
 )
-def test_each_currency_has_its_limit(
-    amounts: dict[str, Decimal], *, waits: bool, waits_with_one_number: bool
-):
+def test_each_currency_has_its_limit(amounts: dict[str, Decimal], *, waits: bool):
     effect = ActionEffect(frozenset({Act.ACCEPT}), amounts)
-    limits = ({"JPY": 25_000_000, "USD": 150_000}, 25_000_000)
-    rules = [ApprovalSettings(institution=INVESTOR, above=one) for one in limits]
-    assert [needs_approval([one], effect) for one in rules] == [waits, waits_with_one_number]
+    rule = ApprovalSettings(institution=INVESTOR, above={"JPY": 25_000_000, "USD": 150_000})
+    assert needs_approval([rule], effect) is waits
 
 
 def test_accept_marks_the_amounts_that_it_removes():

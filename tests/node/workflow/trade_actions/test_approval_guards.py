@@ -91,7 +91,7 @@ async def test_a_system_does_not_approve_settlement_details_even_among_other_act
         pytest.param([{}], True, id="a rule without acts"),
         pytest.param([{"acts": ["not_instructed"]}], True, id="a rule for the answer"),
         pytest.param([{"acts": ["cancel"]}], False, id="a rule for another action"),
-        pytest.param([{"acts": ["cancel"]}, {"above": 9}], True, id="one of two rules"),
+        pytest.param([{"acts": ["cancel"]}, {"above": {"JPY": 9}}], True, id="one of two rules"),
         pytest.param([{"institution": BROKER}], False, id="another firm's rule"),
     ],
 )
@@ -105,11 +105,20 @@ def test_the_advance_answer_needs_a_second_person(rules, is_needed):
         pytest.param("sato", [], [{"JPY": 9}], False, False, id="no rule"),
         pytest.param("sato for GUEST1", [], [], False, True, id="a sponsor's user for a guest"),
         pytest.param("sato", [], [], True, True, id="an action that always needs two"),
-        pytest.param("sato", [{"above": 9}], [{"JPY": 1}], True, True, id="the same below a limit"),
+        pytest.param("sato", [{"above": {"JPY": 9}}], [{"JPY": 1}], True, True, id="the same below a limit"),
         pytest.param("sato", [{"institution": BROKER}], [{"JPY": 9}], False, False, id="another firm's rule"),
-        pytest.param("sato", [{"above": 9}], [{"JPY": 8}], False, False, id="below the limit"),
-        pytest.param("sato", [{"above": 9}], [{"JPY": 8}, {"JPY": 9}], False, True, id="one of two trades"),
-        pytest.param("sato", [{"above": 9}], [{"JPY": 9, "USD": 1}], False, True, id="one of two currencies"),
+        pytest.param("sato", [{"above": {"JPY": 9}}], [{"JPY": 8}], False, False, id="below the limit"),
+        pytest.param(
+            "sato", [{"above": {"JPY": 9}}], [{"JPY": 8}, {"JPY": 9}], False, True, id="one of two trades"
+        ),
+        pytest.param(
+            "sato",
+            [{"above": {"JPY": 9, "USD": 9}}],
+            [{"JPY": 9, "USD": 1}],
+            False,
+            True,
+            id="one of two currencies",
+        ),
         pytest.param("sato", [{"above": {"JPY": 9}}], [{"USD": 1}], False, True, id="an unlisted currency"),
     ],
 )

@@ -31,7 +31,7 @@ def test_a_rule_holds_its_actions_from_its_limit_on(
     rules: dict[str, int], acts: str, yen: int | None, *, waits: bool
 ):
     settings = [
-        ApprovalSettings(institution=INVESTOR, acts=tuple(map(Act, names.split())), above=Decimal(limit))
+        ApprovalSettings(institution=INVESTOR, acts=tuple(map(Act, names.split())), above={"JPY": limit})
         for names, limit in rules.items()
     ]
     effect = ActionEffect(frozenset(map(Act, acts.split())), {} if yen is None else {"JPY": Decimal(yen)})
