@@ -70,7 +70,8 @@ class DispatchedRow(NamedTuple):
 class UnsentCopy(NamedTuple):
     """A delivery about another sender's message. position: of the entry that it reports.
 
-    is_of_counterparty: it copies one of that firm's messages. is_waiting: it is not held back.
+    is_of_counterparty: it is a drop copy, or copies one of that firm's messages.
+    is_waiting: it is not held back.
     """
 
     number: int
@@ -212,7 +213,7 @@ def list_unsent_copies(connection: sqlite3.Connection, client: str) -> list[Unse
     query = f"""SELECT number, id, outcome, status, source,
             COALESCE((SELECT position FROM outcome WHERE id = delivery.outcome),
                 (SELECT MAX(position) FROM said WHERE source = delivery.source), -1),
-            outcome = '' AND id NOT GLOB '*-staff-[0-9]*', delivered IS NULL
+            '' IN (outcome, source) AND id NOT GLOB '*-staff-[0-9]*', delivered IS NULL
         FROM delivery WHERE client = ?1 AND (delivered IS NULL OR {HELD_BACK}) AND (kind = 'copy'
             OR outcome <> '' AND status NOT GLOB '* instruction'
             AND NOT EXISTS (SELECT 1 FROM submission WHERE source = delivery.source AND client = ?1))

@@ -37,6 +37,7 @@ from node.pipeline.guests.admission import load_identities
 from node.pipeline.guests.records import (
     GrantedChange,
     GrantedIdentities,
+    GuestStep,
     build_guest_entry,
     list_guest_changes,
 )
@@ -160,7 +161,7 @@ def _guest_grants(view: StoreReader, ring: KeyRing, lei: str, sp: str) -> list[D
     keys = load_identities(view.connection, state, ring, lei)
     identities = GrantedIdentities(keys={guest: key.private_bytes_raw().hex() for guest, key in keys.items()})
     # The keys go first, so that the other SP can sign for each guest as soon as it knows of it.
-    steps = (identities, *(GrantedChange(change=one) for one in changes))
+    steps: list[GuestStep] = [identities, *(GrantedChange(change=one) for one in changes)]
     return [build_guest_entry(state, sp, lei, one) for one in steps]
 
 

@@ -13,6 +13,7 @@ import sqlite3
 from collections.abc import Mapping
 
 from adapters.clock import epoch_microseconds
+from canonical.message import Kind
 from node.core.store import delivery_table, outcome_table
 from node.core.store.delivery_table import AGAIN, UnsentCopy
 from node.core.store.store import read_setting, save_setting
@@ -70,9 +71,11 @@ def _rewrite_queue(
 
 
 def _is_allowed(scope: DropCopyScope, copy: UnsentCopy) -> bool:
-    """Return whether a delivery is the whole copy of a counterparty's message that the client still gets."""
+    """Return whether a delivery is a kind of copy that the client now gets at once, and so for all funds."""
     # The copy of a cancellation repeats the figures of the cancelled message.
     kind = read_ended_kind(copy.id) or copy.status
+    if kind == Kind.CANCELLATION and not copy.source:  # of an agreed trade
+        kind = Kind.CONFIRMATION
     return scope.at_once and copy.is_of_counterparty and kind in scope.copies
 
 

@@ -76,6 +76,7 @@ def list_found(texts: list[str], *words: str) -> list[str]:
         ([AT_ONCE, AGREED], [FIRST, SECOND], 2),
         ([AT_ONCE | {"result": "AU.agreed"}, AT_ONCE], [FIRST, SECOND, OPEN], 0),
         ([AT_ONCE, AT_ONCE | {"copies": {"execution_notice": "8"}}], [], 0),
+        ([AGREED, AT_ONCE], [FIRST, SECOND], 0),
         ([OWN, AGREED], [FIRST, SECOND], 2),
         ([AT_ONCE, OWN], [FIRST, SECOND, OPEN], 0),
     ],
@@ -135,6 +136,43 @@ async def test_a_client_that_now_gets_only_agreed_trades_gets_each_revision(tmp_
         assert any("666=1" in one for one in found)
 
 
+async def test_the_cancellation_of_an_agreed_trade_stays_with_its_confirmations(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path, AGREED | {"result": ""})):
+        await trade(scene)
+        await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
+        await asyncio.sleep(1)
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        await asyncio.sleep(1)
+        await change_file(scene, AT_ONCE)
+        assert ["|666=2|" in text for text in await connect(scene)] == [False, False, True, True]
+
+
+async def test_a_standby_that_gets_the_file_later_keeps_the_rewritten_copies(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path, AGREED)):
+        await trade(scene)
+        [(recorded,)] = scene.sp2.rows("SELECT value FROM setting WHERE name = 'copy scope/bank'")
+        for _ in range(2):
+            scene.sp2.change("UPDATE setting SET value = ? WHERE name = 'copy scope/bank'", recorded)
+            await change_file(scene, AGREED | {"funds": ["F1"]})
+        assert list_found(await connect(scene), FIRST, SECOND) == [FIRST]
+
+
+@pytest.mark.parametrize(
+    ("edit", "settings"),
+    [("delivered = queued - 1", AGREED), ("id = replace(id, '-copy-', '-staff-')", AT_ONCE)],
+    ids=["held back for a backup", "of its firm's staff"],
+)
+async def test_a_firms_own_copies_do_not_reach_a_third_party(tmp_path: Path, edit, settings):
+    async with running(scene := build_scene(tmp_path, OWN)):
+        await trade(scene)
+        scene.sp2.change(f"UPDATE delivery SET {edit} WHERE client = 'bank'")  # noqa: S608 - constants
+        await change_file(scene, settings)
+        assert await connect(scene) == []
+        assert scene.sp2.rows("SELECT DISTINCT status FROM delivery WHERE client = 'bank'") == [
+            ("withdrawn",)
+        ]
+
+
 def test_instructions_and_a_clients_own_answers_are_no_copies(tmp_path: Path):
     rows = {
         "copy-0": ("copy", "", "confirmation", "theirs", None),
@@ -157,6 +195,6 @@ def test_instructions_and_a_clients_own_answers_are_no_copies(tmp_path: Path):
         ("copy-0", True, True),
         ("held-0", True, False),
         ("of-staff-0", False, True),
-        ("drop-0", False, True),
+        ("drop-0", True, True),
         ("alleged-0", False, True),
     ]

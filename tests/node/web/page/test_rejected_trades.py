@@ -411,10 +411,10 @@ async def test_a_correction_is_not_sent_once_its_warning_names_another_repeat(tm
 async def test_a_saved_correction_cannot_change_a_cell_that_the_form_does_not_offer(tmp_path):
     async with open_firms(tmp_path) as firms:
         broker, data = firms.broker, firms.broker.node.folder
-        await broker.arrives(FAULTY)
+        await broker.arrives(confirm("S1", BAD_DATE, ("|75=", "|58=note|75=")))
         upload = load_upload(data, broker.lei, (await broker.preview(DATE)).rpartition("/")[2])
         request = read_request(upload)
-        request = request.model_copy(update={"texts": request.texts | {'["755"]': "S9"}})
+        request = request.model_copy(update={"texts": request.texts | {'["58"]': "edited"}})
         page = await broker.screen(f"/send/{save_upload(data, broker.lei, request.to_upload('S1'))}")
         assert "another kind of message" in text_of(page)
         assert not page.xpath(".//form[contains(@action, '/now')]")
