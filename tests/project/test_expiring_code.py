@@ -26,6 +26,7 @@ EXPIRING = (
 )
 # These name the previous release only for what it has stored, which opens in every later release.
 STORED_DATA = {
+    "canonical/journal/acceptance.py",
     "node/core/store/file.py",
     "node/pipeline/replica/announcements.py",
     "node/pipeline/settlement/dispatch_record.py",

@@ -163,6 +163,8 @@ class NativeTrade(SimulatedTrade):
         )
         self._is_equal = b"56911" not in files[0][0]
         has_two_versions = len({raw for raw, is_invalid in reports if not is_invalid}) > 1
+        # Other figures under a used reference are rejected, and hold the trade.
+        self.is_sound = not has_two_versions
         self._has_race = has_two_versions and len(self.network.list_providers(BROKER)) > 1
         self.network.start(self._send_all(BROKER, reports))
         self.network.start(self._send_all(investor, files))

@@ -31,7 +31,7 @@ async def test_nothing_touches_a_sound_trade_between_two_providers(tmp_path, mon
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(PLACES_BY_BIC, "JJSDJPJ1XXX", PLACES_BY_BIC["JJSDJPJTXXX"])  # the week's JASDEC
     rules = {f"{broker} {manager}": write_rules(broker, manager) for broker, manager, _ in RATES}
-    practice = Practice(aliases=ALIASES)
+    practice = Practice(aliases=ALIASES, deliberate=["SEIR"])  # it affirms a commission below its tariff
     outcome = await play_week(july.build(), OPTIONS, rules, practice=practice)
     print(f"\n{outcome.format({})}")
     assert (outcome.wrong, outcome.objections, outcome.unsettled) == ([], {}, {})

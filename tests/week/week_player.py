@@ -72,6 +72,7 @@ class Practice(NamedTuple):
     is_batched: bool = True
     logs: Mapping[str, Sequence[Message]] = {}
     handed: Handed | None = None
+    deliberate: Collection[str] = ()
 
 
 async def play_week(
@@ -91,7 +92,7 @@ async def play_week(
     mandate = (f"--mandate={one}={5 if one == 'JPY' else 0.05}" for one in currencies)
     setup.signing = [*mandate, *["--accept=terms"] * practice.accepts_terms]
     setup.late_ssis, setup.aliases = practice.late_ssis, practice.aliases
-    setup.logs = practice.logs
+    setup.logs, setup.deliberate = practice.logs, practice.deliberate
     with tuned(), patch.dict(CUSTODIANS, {name_custodian(firm.code): firm.lei for firm in setup.members}):
         await setup.found_network()
         async with run_network(MemoryLedger(), setup.firms) as network:

@@ -49,6 +49,7 @@ class Setup:
         self.guests = [firm for firm in week.firms if firm.channel == "guest"]
         self.homes = list_homes(week.firms)
         self.signing: Sequence[str] = ()  # further options of `client sign`
+        self.deliberate: Collection[str] = ()  # the firms whose affirmations are decisions
         self.late_ssis: Collection[tuple[str, str]] = ()  # the firms and countries whose SSIs are not given
         self.aliases: Mapping[str, str] = {}  # by fund: another code in its manager's list
         # By firm: its whole first day, as its sample. Such a firm is rehearsed again when all drafts exist.
@@ -104,6 +105,8 @@ class Setup:
             home, options = self.get_home(firm), (*self._describe(firm), *self.options.get(firm.code, ()))
             self._receive_terms(firm)
             await self._draft_client("client", "add", firm.code, home, *options)
+            if firm.code in self.deliberate:
+                edit(home / "onboarding" / f"{firm.code}.toml", '"automatic"', '"deliberate"')
             name, agents = name_custodian(firm.code), sorted({ssi.agent for ssi in self._list_ssis(firm)})
             banks = (*(f"--custodian={agent}" for agent in agents), *self.options.get(name, ()))
             await type_command("client", "add", name, home, *banks, "--institution", firm.lei)

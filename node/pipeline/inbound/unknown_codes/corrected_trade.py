@@ -10,6 +10,7 @@ from node.pipeline.clients.direct_replies import UNAPPLIED, DirectReply, build_r
 from node.pipeline.clients.message_parser import ParsedSubmission, reject_valid_message
 from node.pipeline.executions.notices import find_notice
 from node.pipeline.executions.records import Order
+from node.pipeline.history.message_state import REPLACES
 from node.pipeline.history.waiting_messages import CorrectedTrade, WaitingMessage
 from node.pipeline.inbound.unknown_codes.inspection import Inspection
 from node.pipeline.inbound.unknown_codes.supersession import resolve_for
@@ -35,6 +36,10 @@ def describe_unapplied(client: Client, one: WaitingMessage, found: Inspection) -
         reply = reject_valid_message(client, reply, UNAPPLIED)
     elif not isinstance(reply, DirectReply):
         reply = build_rejection(client, one.mapping, found.mapped, one.source, one.echo, (UNAPPLIED,))
+    # It replaces a new trade that has only waited, and so is a new trade itself.
+    if one.outline.target and not (one.original or one.corrects or one.outline.is_cancellation):
+        echo = {key: value for key, value in reply.echo.items() if key != REPLACES}
+        return replace(reply, echo=echo, objections=())
     if one.corrects is None:
         return reply
     kind = StanceKind.CANCELS if one.outline.is_cancellation else StanceKind.CORRECTS

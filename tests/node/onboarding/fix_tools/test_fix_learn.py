@@ -165,7 +165,7 @@ def test_types_that_the_node_only_sends_are_not_proposed_as_input(tmp_path: Path
     (tmp_path / "log").write_bytes(b"\n".join([split(2, *new), *answers]))
     found = json.loads(yakujo("fix", "learn", tmp_path / "log", "--json").stdout)
     assert {(one["field"], *one["values"]) for one in found["refused"]} == {("message", "AR")}
-    assert tomllib.loads(found["file"])["reads"] == {"J": "J", "AT": "AT", "AU": "AU"}
+    assert tomllib.loads(found["file"])["reads"] == {"J": "J", "AT": "AT", "AU": "AU", "Q": "Q.response"}
 
 
 @pytest.mark.parametrize(

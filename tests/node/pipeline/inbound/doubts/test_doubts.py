@@ -247,6 +247,20 @@ async def test_a_waiting_correction_holds_until_it_is_withdrawn(tmp_path: Path):
 
 
 @pytest.mark.usefixtures("waits")
+@pytest.mark.parametrize(("earlier", "held"), [("W", []), ("UNKNOWN", ["J"])])
+async def test_the_correction_of_a_trade_that_waits_for_its_fund_holds_no_other_fund(
+    tmp_path: Path, earlier, held
+):
+    waiting = replace(DEARER, funds={"F9": 100})
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "J", "J", order="")
+        await desks.state(INVESTOR, "J", "W", block=waiting, order="")
+        await desks.state(INVESTOR, "J", "W2", action=REPLACE, earlier=earlier, block=waiting, order="")
+        await desks.state(BROKER, "AS", "C", order="")
+        assert list_held(desks) == held
+
+
+@pytest.mark.usefixtures("waits")
 @pytest.mark.parametrize(("price", "held"), [(BLOCK.price, ["J"]), (DEARER.price, [])])
 async def test_a_trade_that_has_waited_is_held_if_it_may_have_been_sent_again(tmp_path: Path, price, held):
     waiting = replace(BLOCK, funds={FIRST: BLOCK.funds[FIRST], "F9": BLOCK.funds[SECOND]})
