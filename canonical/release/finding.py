@@ -59,6 +59,11 @@ class Finding(Canonical):
         return self.code in _MANUAL
 
     @property
+    def is_contradiction(self) -> bool:
+        """Whether the trade's own figures do not fit together, whoever instructs it."""
+        return self.code in ("terms", "amount", "sum", "average")
+
+    @property
     def is_of_position(self) -> bool:
         """Whether it names another instruction in the same position, by `trade` and `reference`."""
         return self.code in (CHANGING, UNCANCELLED, DUPLICATE)

@@ -76,6 +76,11 @@ def check_receiver(
             yield build_finding("no_ssi", owner)
         return
 
+    # The fund's code would stand in for the account, and may be another client's number at that bank.
+    if own.account is None and recipient.bic and not recipient.knows_account:
+        yield build_finding("no_ssi", owner)
+        return
+
     # A chain has accounts at several banks, and the instruction must not settle on the wrong one.
     if own.chain is not None:
         yield from _check_own_chain(instruction, flatten_side(own), recipient)

@@ -174,6 +174,8 @@ def _describe_undelivered(one: TracedDelivery) -> str:
 def describe_held_back(one: TracedDelivery) -> str:
     """Say why a delivery has ended without being sent."""
     cause = "its link had not taken it" if one.status == WITHDRAWN else "another provider answers this client"
+    if one.status != WITHDRAWN and one.kind == "copy":
+        cause += ", or its trade is held"
     return f"not sent: {cause}"
 
 

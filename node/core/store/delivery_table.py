@@ -153,6 +153,26 @@ def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], ke
     )
 
 
+def keep_back(connection: sqlite3.Connection, ids: Iterable[str]) -> None:
+    """Hold back some waiting deliveries until `release_kept`."""
+    query = "UPDATE delivery SET delivered = queued - 1 WHERE id = ? AND delivered IS NULL"
+    connection.executemany(declare(query, "delivery", text=1), [(one,) for one in ids])
+
+
+def list_waiting_copies(connection: sqlite3.Connection, client: str, outcome: str) -> list[str]:
+    """List the ids of a client's waiting copies of one result, without instructions."""
+    query = """SELECT id FROM delivery WHERE client = ? AND delivered IS NULL AND +outcome = ?
+        AND kind = 'copy' AND status NOT GLOB '* instruction'"""
+    return [one for (one,) in fetch_all(connection, declare(query, "delivery"), client, outcome)]
+
+
+def release_kept(connection: sqlite3.Connection, ids: Iterable[str]) -> None:
+    """Put held-back deliveries at the end of their queue, in this order."""
+    query = f"""UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
+        WHERE id = ? AND {HELD_BACK} AND sealed_key IS NULL AND status <> '{WITHDRAWN}'"""  # noqa: S608 - constants
+    connection.executemany(declare(query, "delivery", text=1), [(one,) for one in ids])
+
+
 def release_restored(connection: sqlite3.Connection, after: int) -> None:
     """Queue the deliveries after a number that a restore made from the ledger and marked as done."""
     # Skip the node's own rejections, which were delivered immediately.

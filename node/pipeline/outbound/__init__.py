@@ -15,6 +15,7 @@ agreed_confirmations  plans a trust bank's confirmations of each agreed revision
 confirmation_copies   loads and encodes them
 third_party        drop copies for third parties
 copy_scopes        rewrites a third party's queue when its client file changes
+kept_copies        records the copies of agreed trades that must wait
 answer_files       combines all answers to one file into one file
 client_rejects     records a client's reject as a failed delivery
 sender             sends the queue over the link

@@ -51,6 +51,11 @@ class SendAttempt:
         return any(row.is_instruction for row in self.rows)
 
     @property
+    def is_copy(self) -> bool:
+        """Whether it carries a copy, which answers none of the client's own messages."""
+        return self.delivery.kind == "copy" and not self.is_instruction
+
+    @property
     def is_in_doubt(self) -> bool:
         """Whether it would be another copy, which nobody has asked for."""
         if not self.copies or self.delivery.resumes:

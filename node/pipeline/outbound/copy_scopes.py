@@ -22,6 +22,7 @@ from node.pipeline.clients.permissions import DropCopyScope, get_access_rights
 from node.pipeline.outbound.client_rejects import find_subject
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.earlier_messages import read_ended_kind
+from node.pipeline.outbound.kept_copies import end_kept, iter_kept
 from node.pipeline.outbound.pending_delivery import PendingDelivery
 from node.pipeline.outbound.retryable import queue_third_party_copies
 
@@ -52,6 +53,8 @@ def _rewrite_queue(
     scope: DropCopyScope,
     mark: str,
 ) -> None:
+    for kept in (one for one in iter_kept(connection) if one.client == client.name):
+        end_kept(connection, kept, sends=True)  # the link checks them again
     unsent = delivery_table.list_unsent_copies(connection, client.name)
     outdated = [one for one in unsent if not one.id.endswith(mark) and not _is_allowed(scope, one)]
     delivery_table.withdraw_copies(connection, (one.number for one in outdated))

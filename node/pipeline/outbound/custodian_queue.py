@@ -38,6 +38,10 @@ class InstructionReview(Protocol):
         """Select the new instructions that a custodian's link may take now."""
         ...
 
+    def keep_copies(self, connection: sqlite3.Connection, batch: Sequence[SendAttempt]) -> bool:
+        """Take the copies of agreed trades that must wait out of their queue; return if there are any."""
+        ...
+
 
 @dataclass(slots=True)
 class _Wait:

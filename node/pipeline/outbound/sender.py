@@ -170,8 +170,7 @@ class DeliverySender:
                 subject = f"joining the answers to a file of client {client}"
                 await self._raise_alarm(subject, "The answers are sent one by one", error)
                 plan, again = self._next(client, None, queue)
-            if plan.answered or plan.to_hold:
-                await self._store.write(partial(_resolve, plan=plan))
+            if await self._take_out(plan, size):
                 continue
             if not (batch := plan.batch[:size]):
                 with suppress(TimeoutError):
@@ -193,6 +192,23 @@ class DeliverySender:
                     queue.note_failure()
                     size = 1
                 await asyncio.sleep(pause)
+
+    async def _take_out(self, plan: SendPlan, size: int) -> bool:
+        """Take out of the queue what needs no copy, a person, or its trade; return whether there was any."""
+        if plan.answered or plan.to_hold:
+            await self._store.write(partial(_resolve, plan=plan))
+            return True
+        batch = plan.batch[:size]
+        is_checked = any(one.is_copy and one.client.settings.drop_copy == "agreed" for one in batch)
+        if self._review is None or not is_checked:
+            return False
+        try:
+            return await self._store.write(partial(self._review.keep_copies, batch=batch))
+        except Exception as error:  # noqa: BLE001 - an alarm is raised; other clients must not suffer
+            subject = f"checking the copies for client {batch[0].client.name}"
+            await self._raise_alarm(subject, "They stay queued, and are checked again", error)
+            await asyncio.sleep(PAUSE_SECONDS_MAX)
+            return True
 
     async def _open_queue(self, client: str) -> CustodianQueue | None:
         """Return a custodian's queue, once the ledger and the waiting files are read; else None."""

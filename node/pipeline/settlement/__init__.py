@@ -33,6 +33,7 @@ Sending:
     notes, in_transit                     the records that a firm's providers share; dispatched but
                                           undelivered messages
     queued_instructions, withdrawals      check an instruction when its link takes it, or take it back
+    queued_copies                         the same check for a third party's copies of agreed trades
     dismissals, obsolete_instructions     instructions that must not be sent, or not again
 
 Following an instruction:

@@ -362,6 +362,7 @@ class SettlementInstructor:
     def release_held(self, connection: sqlite3.Connection, *, is_changed: bool) -> None:
         """Check again the held messages whose basis has changed, or all if the set-up `is_changed`."""
         self._reset_facts()
+        self.queued.copies.release(connection)
         due = [one for one in self._awaiting_finality if outcome_table.is_final(connection, one.subject)]
         if is_changed:
             due += list_releases(connection)

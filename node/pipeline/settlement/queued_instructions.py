@@ -27,12 +27,14 @@ from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.position_reader import has_changing_neighbour
 from node.core.store.set_aside import savepoint
 from node.pipeline.history.catch_ups import list_catch_ups
+from node.pipeline.outbound.attempt import SendAttempt
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.final_results import last_final_result
 from node.pipeline.settlement.instructing_range import load_instructing_range
+from node.pipeline.settlement.queued_copies import CopyReview
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.withdrawals import (
     drop_messages,
@@ -67,6 +69,7 @@ class QueueReview:
         self._facts = facts
         self._checks = checks
         self._dispatcher = dispatcher
+        self.copies = CopyReview(deliveries, checks.conflicts, facts.gate)
         self._changed_at: int | None = None  # the ledger's size at the last `note_change`
 
     def note_change(self, connection: sqlite3.Connection) -> None:
@@ -103,6 +106,10 @@ class QueueReview:
                     if record is None or _attempt(connection, client, record, review):
                         leaving.add(reference)
         return leaving
+
+    def keep_copies(self, connection: sqlite3.Connection, batch: Sequence[SendAttempt]) -> bool:
+        """Take the copies of agreed trades that must wait out of their queue; return if there are any."""
+        return self.copies.keep_back(connection, batch)
 
     def _is_undisturbed(self, connection: sqlite3.Connection, record: InstructionRecord) -> bool:
         """Return whether an unchanged trade is in time, and no other message or trade can be against it."""

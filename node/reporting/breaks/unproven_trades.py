@@ -2,7 +2,6 @@
 
 import sqlite3
 from collections.abc import Iterator
-from typing import Final
 
 from canonical.release.finding import Finding
 from canonical.result import Result
@@ -13,8 +12,6 @@ from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.trade_view.trade_ids import list_halves
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
-
-_CONTRADICTIONS: Final = ("terms", "amount", "sum", "average")
 
 
 def find_unproven_funds(view: StoreReader, trade: IndexedTrade) -> Iterator[tuple[str, Finding]]:
@@ -30,7 +27,7 @@ def find_unproven_funds(view: StoreReader, trade: IndexedTrade) -> Iterator[tupl
     for account, finding in ReleaseGate(view.network_state, _load_earlier).check_funds(
         connection, results[-1]
     ):
-        if is_instructed or finding.code in _CONTRADICTIONS:
+        if is_instructed or finding.is_contradiction:
             yield account, finding
 
 

@@ -139,6 +139,8 @@ async def test_a_client_that_now_gets_only_agreed_trades_gets_each_revision(tmp_
 async def test_the_cancellation_of_an_agreed_trade_stays_with_its_confirmations(tmp_path: Path):
     async with running(scene := build_scene(tmp_path, AGREED | {"result": ""})):
         await trade(scene)
+        await connect(scene)
+        scene.sp2.link.away.add("bank")
         await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
         await asyncio.sleep(1)
         await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
@@ -198,3 +200,18 @@ def test_instructions_and_a_clients_own_answers_are_no_copies(tmp_path: Path):
         ("drop-0", True, True),
         ("alleged-0", False, True),
     ]
+
+
+@pytest.mark.parametrize(
+    ("consents", "confirmed"), [(False, [FIRST, SECOND]), (True, [])], ids=["refused", "cancelled"]
+)
+async def test_a_copy_waits_for_a_request_to_cancel_its_trade(tmp_path: Path, consents, confirmed):
+    async with running(scene := build_scene(tmp_path, AGREED)):
+        await trade(scene)
+        await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
+        await asyncio.sleep(1)
+        assert await connect(scene) == []
+        await scene.sp2.arrives("iso", response("X-1", "AFFI" if consents else "NAFI", ExctgPtyTxId="B-2"))
+        await asyncio.sleep(1)
+        texts = await connect(scene)
+        assert (list_found(texts, FIRST, SECOND), bool(texts)) == (confirmed, not consents)

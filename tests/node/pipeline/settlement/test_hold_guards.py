@@ -36,11 +36,13 @@ def side(text: str):
 @pytest.mark.parametrize(
     ("own", "recipient", "has_ssis", "code"),
     [
-        ("agent=CUSTDEFF123", BANK, True, ""),
+        ("agent=CUSTDEFF123 account=A1", BANK, True, ""),
+        ("agent=CUSTDEFF", BANK, True, "no_ssi"),
+        ("agent=CUSTDEFF", BANK | {"knows_account": True}, True, ""),
         ("agent=CUSTDEFF", {}, True, ""),
         ("agent=ELSEDEFF", BANK, True, "other_custodian"),
-        ("agent=ELSEDEFF", BANK | {"is_fixed": True}, True, ""),
-        ("agent=ASMGJPJT", BANK, True, ""),
+        ("agent=ELSEDEFF account=A1", BANK | {"is_fixed": True}, True, ""),
+        ("agent=ASMGJPJT account=A1", BANK, True, ""),
         ("agent=ASMGJPJT", {}, True, "no_receiver"),
         ("participant=DAKV/1234", {}, True, "no_receiver"),
         ("account=A1", {}, True, "no_ssi"),
@@ -56,8 +58,8 @@ def side(text: str):
         ("agent=CUSTDEFF agent_account=A1", {}, True, ""),
         ("agent=LOCLDEFF owner=CUSTDEFF", {}, True, "no_receiver"),
         ("agent=LOCLDEFF owner=CUSTDEFF", BANK | {"is_fixed": True}, True, "no_ssi"),
-        ("agent=CUSTDEFF owner=CUSTDEFF", BANK, True, ""),
-        ("agent=CUSTDEFF owner=FUNDDEFF", BANK, True, ""),
+        ("agent=CUSTDEFF owner=CUSTDEFF account=A1", BANK, True, ""),
+        ("agent=CUSTDEFF owner=FUNDDEFF account=A1", BANK, True, ""),
     ],
 )
 def test_an_instruction_goes_to_the_bank_that_keeps_the_account(own, recipient, has_ssis, code):

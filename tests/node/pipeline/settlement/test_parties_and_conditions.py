@@ -191,10 +191,10 @@ def test_a_copy_keeps_a_short_sale_and_has_no_annotation():
     ("own", "bic", "expected"),
     [
         (SettlementSide(agent="CUSTDEFF"), None, []),
-        (SettlementSide(agent="CUSTDEFFXXX"), "CUSTDEFF", []),
+        (SettlementSide(agent="CUSTDEFFXXX", account="A1"), "CUSTDEFF", []),
         (SettlementSide(agent="SUBCDEFF"), "CUSTDEFF", ["other_custodian"]),
         (SettlementSide(participant="123"), None, ["no_receiver"]),
-        (SettlementSide(participant="123"), "CUSTDEFF", []),
+        (SettlementSide(participant="123", account="A1"), "CUSTDEFF", []),
         (SettlementSide(agent="ASMGJPJTXXX"), None, ["no_receiver"]),
         (None, None, ["no_ssi"]),
         (None, "CUSTDEFF", ["no_ssi"]),

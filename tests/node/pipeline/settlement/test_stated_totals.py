@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from scenes.messages.mapping_scene import fix_bytes
 from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
-from scenes.nodes.network_setup import BROKER, INVESTOR
+from scenes.nodes.network_setup import BROKER, INVESTOR, client
 from simulated_desks import DESK_CLIENTS
 
 FUND, QUANTITY = next(iter(BLOCK.funds.items()))
@@ -20,8 +20,8 @@ def count_instructions(desks: Desks) -> list[int]:
 
 
 def declare(monkeypatch, affirmations: str) -> None:
-    for name, client in list(DESK_CLIENTS.items()):
-        monkeypatch.setitem(DESK_CLIENTS, name, client.model_copy(update={"affirmations": affirmations}))
+    for name, desk in list(DESK_CLIENTS.items()):
+        monkeypatch.setitem(DESK_CLIENTS, name, desk.model_copy(update={"affirmations": affirmations}))
 
 
 def with_order_size(raw: bytes, size: int | None, further: str = "") -> bytes:
@@ -113,3 +113,17 @@ async def test_a_system_affirms_no_other_net_amount_than_its_mt514s(
         await desks.state(BROKER, "MT515", "C", block=ONE_FUND, fund=FUND)
         await desks.accept(INVESTOR, "MT517", "A", "C")
         assert count_instructions(desks) == [int(is_instructed)] * 2
+
+
+@pytest.mark.parametrize(("rate", "is_copied"), [(BLOCK.rate, True), (2 * BLOCK.rate, False)])
+async def test_a_trust_bank_gets_no_copy_of_a_trade_that_its_firm_contradicts(
+    tmp_path: Path, monkeypatch, rate, is_copied
+):
+    declare(monkeypatch, "automatic")
+    bank = client("fix", drop_copy="agreed", reads={}, copies={"confirmation": "AK"})
+    monkeypatch.setitem(DESK_CLIENTS, "bank", bank.model_copy(update={"name": "bank"}))
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "J", "J", block=replace(ONE_FUND, rate=rate))
+        await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
+        await desks.accept(INVESTOR, "AU", "A", "C")
+        assert (desks.statuses(), bool(desks.node.link.to("bank"))) == (["MAGR"], is_copied)
