@@ -15,6 +15,7 @@ from adapters.mapping.multipart import is_head
 from adapters.mapping.unread_content import UnreadContentGuard
 from canonical.message import Role
 from canonical.problems import Rule
+from node.consortium.setup.reading_settings import ReadingSettings
 from node.onboarding.mapping_tools.message_types import (
     FIX,
     Standard,
@@ -176,7 +177,10 @@ def _read_natives(
     }
     first = {name: found[0] for name, found in readers.items() if found}
     shipped = {name for name, reader in first.items() if has_shipped_party_rules(reader.mapping)}
-    restated = [restate_decoded(each, None, has_shipped_rules=each.message in shipped) for each in decoded]
+    restated = [
+        restate_decoded(each, ReadingSettings(), has_shipped_rules=each.message in shipped)
+        for each in decoded
+    ]
     for parts in _join_uncounted(group_parts(restated, first), first):
         head = parts[0]
         if head.message not in first or (head.problems and not head.fields):
