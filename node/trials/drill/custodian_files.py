@@ -21,8 +21,9 @@ def check_custodian_files(instructions: Sequence[bytes], due: Counter[int] | Non
     for name, times in references.items():
         if times > 1:
             yield f"{name}  arrived {times} times"
+    # An instruction that a killed node may have sent is cancelled without another copy.
     for name, times in taken_back.items():
-        if times > 1 or name not in new:
+        if times > 1:
             yield f"{name} was cancelled {times} times, and instructed {int(name in new)} times"
     standing = [raw for name, raw in new.items() if name not in taken_back]
     for trade, times in Counter(first_group(_TRADE, raw) for raw in standing).items():

@@ -25,7 +25,11 @@ SOUND = [new("Y1", "T1", 100), back("Y2", "Y1"), new("Y3", "T1", 101), new("Y4",
         (SOUND[:3], ["a trade of JPY 200 is not instructed"]),
         ([*SOUND, SOUND[3]], ["Y4  arrived 2 times"]),
         ([*SOUND, back("Y5", "Y1")], ["Y1 was cancelled 2 times, and instructed 1 times"]),
-        ([*SOUND, back("Y5", "Y9")], ["Y9 was cancelled 1 times, and instructed 0 times"]),
+        ([*SOUND, back("Y5", "Y9")], []),
+        (
+            [SOUND[0], back("Y2", "Y9"), *SOUND[2:]],
+            ["2 instructions are live for T1", "a trade of JPY 100 is instructed but is not live"],
+        ),
         (
             [*SOUND, new("Y6", "T2", 300)],
             ["2 instructions are live for T2", "a trade of JPY 300 is instructed but is not live"],

@@ -4,6 +4,7 @@ The tests use only commands, files and the page, and judge by the custodian's me
 """
 
 import json
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -74,6 +75,18 @@ class Provider:
             found.remove(one)
         return found
 
+    def confirm_arrival(self) -> None:
+        """Answer for the custodian, whose instruction is not repeated because a firm asks to cancel it."""
+
+        def list_in_doubt() -> list[str]:
+            return re.findall(r"in doubt/custodian/(\w+)", json.dumps(as_data("status", self.node)))
+
+        until(list_in_doubt)
+        [reference] = set(list_in_doubt())
+        assert reference in {one.reference for one in self.earlier.values()}
+        arguments = ("client", "resend", "custodian", self.node, "--reference", reference, "--arrived")
+        run_command(self.environment, *arguments)
+
     def recover(self) -> str:
         """Lose the node's folder, and recover it. The backup is restored first, to change its ports."""
         shutil.rmtree(self.node)
@@ -111,6 +124,8 @@ def provider(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
         with_free_ports([found.node])
     with Daemon(found.node, found.environment):
         vote_for_new_messages(found.node)
+        if request.param == "recovered":
+            found.confirm_arrival()
         found.expect()
         yield found
         found.expect()
