@@ -32,6 +32,11 @@ _STATUS_NAME: Final = re.compile(
     "区分|状態|状況|種別|ステータス|フラグ|"
     + whole("status|stage|state|stat|type|flag|action|event|active|valid|art")
 )
+OWN_STATUS: Final = re.compile(
+    r"(?i:(?:(?:trade|trans(?:action)?|txn|record|row|alloc(?:ation)?|booking)[ _]?)?(?:status|state|action))"
+    r"|(?:約定|取引)?(?:状態|状況|ステータス)|(?:処理|訂正|取消|訂正取消)区分"
+)
+"""The headings of a trade's own status. A cancelled order or instruction leaves its trade standing."""
 _SCHEME_NAME: Final = re.compile(whole("(?:id|identifier|symbol) type"))
 _ORDINARY_STATUS: Final = re.compile(
     "(?i:filled|done|executed|allocated|booked|confirmed|new|ok|live|active|cash|regular|normal|equity|limit"

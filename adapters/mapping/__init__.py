@@ -50,6 +50,7 @@ Writing:
     fee_kinds, short_references          fees that the mapping does not name; aliases of long references
 
 For a trace:
+    unread_values                        an unread term, amount or status in such a layout
     unused_fields, losses                the fields that were ignored; the content that a format cannot carry
 
 In the shipped FIX and ISO 20022 mappings, a client requests the shared calculation from the intermediary.

@@ -56,6 +56,11 @@ class RuleCoverage:
         self.quantity_names = self._list_names("quantity")
         self.reference_names = self._list_names("reference", "replaces", "cancels")
         self.term_names = self._list_names("side", "price")
+        self.trade_places = {place} | {self._resolve(one.path)[:-1] for one in self._accounts}
+        # The canonical names that get a value from the message, and not from the node, as "@sender" does.
+        stated = (one for one in self._reads if not one.path[0].name.startswith("@"))
+        self.targets = {name for one in stated for name in one.target}
+        self.targets |= {"currency"} if mapping.currency.at else set()
         self._list_unread = lru_cache(maxsize=256)(self._select_unread)
 
     def build_part(self, place: Place, path: str, fields: Tree, line: int | None = None) -> UnreadPart:

@@ -1,4 +1,4 @@
-"""Rejects what the field rules of a client's own layout would lose: a cancellation, a record or a fund.
+"""Rejects what the field rules of a client's own layout would lose: a cancellation, record, fund or value.
 
 The fields of a standard are classified instead: see `material_fields`. A [table] asks its client.
 """
@@ -15,9 +15,11 @@ from adapters.document_layout import TEXT, WHOLE_FILE, DocumentFormat, Envelope
 from adapters.format import Format, NativeMessage
 from adapters.mapping import cancel_signals as signals
 from adapters.mapping.material_fields import WITH_TRADE
+from adapters.mapping.paths import Tree
 from adapters.mapping.rule_coverage import RuleCoverage, UnreadPart
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.unread_values import list_material_names
 from adapters.messages import CodedText
 from adapters.status_words import TEXT_MAX
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
@@ -65,14 +67,18 @@ class UnreadContentGuard:
         parts = list(
             coverage.iter_parts(coverage.build_part(coverage.place, "", message.fields, message.line))
         )
-        words = list(scan.words.get(number, ()))
+        words, values = list(scan.words.get(number, ())), list(scan.values.get(number, ()))
         for part in parts:
-            words += _find_cancel_words(part, is_envelope=not self._document and part.name in _AROUND_ROWS)
+            is_envelope = not self._document and part.name in _AROUND_ROWS
+            words += _find_cancel_words(part, is_envelope=is_envelope)
+            values += _find_values(coverage, part, message.fields, is_envelope=is_envelope)
         # A trade must not be instructed if an unread record of its own file cancels it.
         references = coverage.read_values(message.fields, "reference") if scan.cancelled else ()
         words += (
             _reject("unread_cancel", scan.cancelled[one], one) for one in references if one in scan.cancelled
         )
+        cancelling = {one.field for one in words}
+        words += (one for one in values if one.field not in cancelling)
         funds = list(_find_dropped_funds(coverage, message, parts))
         if not words and not funds:
             return message
@@ -97,12 +103,13 @@ class UnreadRecords(NativeMessage):
 class _EnvelopeScan:
     """The unread content around a file's messages, which is searched once for all of them.
 
-    words: the problems of each message, by position. records: those of the records that cite a trade.
+    words, values: each message's problems, by position. records: those of the records that cite a trade.
     cancelled: the path of the unread record that cancels a reference.
     """
 
     coverage: RuleCoverage
     words: dict[int, list[Problem]] = field(default_factory=lambda: defaultdict(list))
+    values: dict[int, list[Problem]] = field(default_factory=lambda: defaultdict(list))
     records: list[Problem] = field(default_factory=list)
     cancelled: dict[str, str] = field(default_factory=dict)
 
@@ -111,8 +118,14 @@ class _EnvelopeScan:
         for place, fields, messages in envelopes:
             part = self.coverage.build_part(place, "".join(f"{name}/" for name in place), fields)
             words = list(self._search(part, may_be_record=not messages))[:1]
-            for number in messages if words else ():
+            headers = (one for one in self.coverage.iter_children(part) if signals.names_header(one.name))
+            around = (part, *headers)
+            values = [
+                one for each in around for one in _find_values(self.coverage, each, {}, is_envelope=True)
+            ]
+            for number in messages if words or values else ():
                 self.words[number] += words
+                self.values[number] += values[:1]
         return self
 
     def _search(self, part: UnreadPart, *, may_be_record: bool) -> Iterator[Problem]:
@@ -157,6 +170,13 @@ def _find_cancel_words(part: UnreadPart, *, is_envelope: bool) -> Iterator[Probl
     for name, text in part.texts.items():
         if signals.says_cancelled(part.name, name, text[:TEXT_MAX], is_envelope=is_envelope):
             yield _reject("unread_cancel", part.path + name, text, part.line)
+
+
+def _find_values(
+    coverage: RuleCoverage, part: UnreadPart, message: Tree, *, is_envelope: bool
+) -> Iterator[Problem]:
+    for name in list_material_names(coverage, part, message, is_envelope=is_envelope):
+        yield _reject("unread_value", part.path + name, part.texts[name], part.line)
 
 
 def _find_dropped_funds(

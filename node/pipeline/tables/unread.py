@@ -25,6 +25,7 @@ from adapters.formats.delimited.hints import (
 from adapters.mapping.human_input import normalize_code, parse_market_code
 from adapters.mapping.market_names import find_mic
 from adapters.mapping.order_formats import parse_order_format
+from adapters.status_words import OWN_STATUS
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
 from node.consortium.securities.descriptions import read_product
@@ -32,6 +33,7 @@ from node.pipeline.tables.action_codes import read_action_word, read_short_side
 from node.pipeline.tables.column_doubts import is_contract_name, is_known_product
 from node.pipeline.tables.column_guess import (
     ACTION,
+    COUNTERPARTY,
     CURRENCY,
     PRODUCT,
     SECURITY,
@@ -103,11 +105,6 @@ _FLAG: Final = re.compile(
 )
 _HARMLESS_CODE: Final = re.compile(r"(?!(?:[cx]|ca|cx|xl|xx)$)[a-z]{1,2}", re.IGNORECASE)
 """The short codes that do not look like a cancellation."""
-_OWN_STATUS: Final = re.compile(
-    r"(?i:(?:(?:trade|trans(?:action)?|txn|record|row|alloc(?:ation)?|booking)[ _]?)?(?:status|state|action))"
-    r"|(?:約定|取引)?(?:状態|状況|ステータス)|(?:処理|訂正|取消|訂正取消)区分"
-)
-"""The headings of a trade's own status. A cancelled order or instruction leaves its trade standing."""
 _TAX_STATUS: Final = re.compile(r"(?i)(?:stamp(?:[ _-]?duty)?|sdrt|ftt|vat|gst|tax)[ _-]?status")
 _REASON: Final = re.compile(r"(?i)(?:cancel(?:lation)?[ _]?)?reason(?:[ _]?code)?")
 _ROW_KIND: Final = re.compile(
@@ -175,7 +172,7 @@ def ask_about_status(layout: Layout, row: GridRow, declared: Iterable[str]) -> s
         # "Cash" is a kind of trade, but in a row without any terms it is a payment.
         proposed = SEND if _is_harmless_status(name, text) and _states_any_term(layout, row) else ""
         question = build_status_question(name_column(layout.table, index), text, proposed)
-        action = read_action_word(text) if _OWN_STATUS.fullmatch(name) else ""
+        action = read_action_word(text) if OWN_STATUS.fullmatch(name) else ""
         if action in (AMEND, CANCEL) and layout.takes_plain_word(question):
             # A plain word under the trade's own status has only one meaning.
             answers.add(action)
@@ -284,7 +281,7 @@ def _is_deciding_heading(name: str) -> bool:
 
 def is_cancel_heading(name: str) -> bool:
     """Tell whether a heading is that of a trade's own status, or a flag such as Cancelled."""
-    return bool(_OWN_STATUS.fullmatch(name) or find_cancel_word(" ".join(split_words(name))))
+    return bool(OWN_STATUS.fullmatch(name) or find_cancel_word(" ".join(split_words(name))))
 
 
 def lacks_terms(layout: Layout, row: GridRow) -> bool:
@@ -317,7 +314,7 @@ def is_restated(layout: Layout, row: GridRow) -> bool:
     """Tell whether a row in a file of the current state has no action. Filled is none, but New is."""
     if not layout.contract.holds_state:
         return False
-    statuses = (at for at in layout.status_columns if _OWN_STATUS.fullmatch(" ".join(layout.table.names[at])))
+    statuses = (at for at in layout.status_columns if OWN_STATUS.fullmatch(" ".join(layout.table.names[at])))
     actions = (row.cells[at].text for at in layout.columns.get(ACTION, ()))
     is_marked = any(
         read_action_word(one) or not (is_blank(one) or is_ordinary_status(one)) for one in actions
@@ -339,12 +336,13 @@ def only_describes(heading: str) -> bool:
 
 
 def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
-    """Ask about unread cells that state a unit, tax, a derivative, or another currency, side or fund."""
+    """Ask about unread cells that state a unit, tax, a derivative, another currency, side, fund or firm."""
     for index, name, text in iter_unread_cells(layout, row):
         may_matter = (
             _has_figure_hints(text, values)
             or _states_other_side(layout, text, values)
             or _names_other_fund(layout, text, values.get(ACCOUNT))
+            or _may_name_counterparty(layout, index, text)
             or (read_product(text) == "derivative" and index not in layout.status_columns)
             or _may_state_basis(layout, name, text, values)
         )
@@ -388,6 +386,15 @@ def _names_other_fund(layout: Layout, text: str, account: str | None) -> bool:
     if not layout.contract.is_declared or not account or looks_numeric(text):
         return False
     return layout.known.own_fund(text) not in ("", layout.known.own_fund(account))
+
+
+def _may_name_counterparty(layout: Layout, index: int, text: str) -> bool:
+    """Tell whether a table without a counterparty column begins to name another firm than it is sent to."""
+    contract = layout.contract
+    if COUNTERPARTY in layout.columns or not contract.is_new_value(layout.headings[index], text):
+        return False
+    receiver = layout.form.known_answer(Question("counterparty", "", ()))
+    return bool(receiver) and layout.known.party(text) not in ("", receiver)
 
 
 def iter_unread_cells(layout: Layout, row: GridRow) -> Iterator[tuple[int, str, str]]:

@@ -1,4 +1,4 @@
-"""Field rules reject the cancellations, records and funds that they would lose, and nothing else."""
+"""Field rules reject the cancellations, records, funds and values that they would lose, and nothing else."""
 
 import json
 
@@ -63,9 +63,52 @@ def test_an_unread_cancellation_or_fund_rejects_only_its_trade(read, more, path)
 
 
 @pytest.mark.parametrize(
+    ("more", "path"),
+    [
+        ({"SettleDate": "2026-11-27"}, "SettleDate"),
+        ({"settlementCurrency": "USD"}, "settlementCurrency"),
+        ({"Allocation": [fund(StampDuty="50")]}, "Allocation[1]/StampDuty"),
+        ({"fees": [{"type": "clearing", "amount": 5}]}, "fees[1]/amount"),
+        *(({name: 50}, name) for name in ("HandlingFee", "消費税", "Tax", "AccruedInterest", "NetAmount")),
+        *(({"Status": code}, "Status") for code in ("C", "D", "9", "Rejected")),
+        ({"status": {"code": "X"}}, "status/code"),
+        ({"Action": "Amend"}, "Action"),
+        ({"Allocation": [fund(Status="X")]}, "Allocation[1]/Status"),
+    ],
+)
+def test_an_unread_term_amount_or_status_rejects_only_its_trade(read, more, path):
+    raw = as_json(trade(1, **more), trade(2))
+    assert read(raw) == [path, ""]
+    assert read(raw, ignores=[path.replace("[1]", "")]) == ["", ""]
+
+
+def test_a_value_passes_if_a_rule_reads_its_like(read):
+    raw = as_json(trade(SettleDate="2026-11-25", ValueDate="2026-11-25"))
+    rule = '[[field]]\nat = "ValueDate"\nto = "terms/settlement_date"\nconvert = "date_slash"'
+    assert read(raw, rules=rule) == [""]
+
+    raw = as_json(
+        trade(
+            Allocation=[fund(Commission="0", Net="1260000", Tax="1", Levy="1", AccruedInterest="1", VAT="1")]
+        )
+    )
+    rule = '[[group.field]]\nat = "Net"\nto = "net"\nconvert = "money"'
+    assert read(raw, rules=rule) == [""]
+
+
+def test_a_default_does_not_stand_for_a_stated_currency_or_broker(read):
+    edit = {'at = "Currency"': 'default = "JPY"'}
+    assert read(as_json(trade(1, Currency="USD"), trade(2)), edit=edit) == ["Currency", ""]
+    assert read(as_json(trade()), edit={'at = "Broker"': 'at = "@none"\ndefault = "BRKA"'}) == ["Broker"]
+
+
+@pytest.mark.parametrize(
     "more",
     [
-        {"Status": "Booked"},
+        *({"Status": one} for one in ("Booked", "NEW", "N", "0")),
+        {"address": {"State": "NY"}, "OrderStatus": "C"},
+        {"StampDuty": "0.00", "SettleDate": "N/A", "settlementCurrency": "JPY"},
+        {"TotalCommission": 12, "Counterparty": "BRKA", "Ccy": "USD", "FeeCode": 3, "Other": 5},
         {"Status": "Not cancelled"},
         {"OrderType": "Good till cancelled"},
         {"OrderType": "IMMEDIATE_OR_CANCEL"},
@@ -85,6 +128,8 @@ def test_a_sound_trade_passes(read, more):
     ("beside", "paths"),
     [
         ({"action": "CANCEL"}, ["action", "action"]),
+        ({"action": "C"}, ["action", "action"]),
+        ({"header": {"valueDate": "2026-11-27"}}, ["header/valueDate", "header/valueDate"]),
         ({"flags": ["CANCEL"]}, ["flags[1]", "flags[1]"]),
         ({"orders": [{"orderId": "9", "status": "Cancelled"}]}, ["", "", "orders[1]"]),
         ({"cancelFlag": 1}, ["cancelFlag", "cancelFlag"]),
@@ -114,6 +159,7 @@ def test_the_envelope_counts_before_and_after_the_trades(read, beside, paths):
         {"summary": [{"status": "Cancelled", "count": 0}]},
         {"range": {"firstTradeId": "T-101"}, "positions": [{"Account": "F1", "Quantity": 5}]},
         {"TradeId": "T-101"},
+        {"netAmount": 1260012, "account": {"valueDate": "2026-11-27"}},
     ],
 )
 def test_headers_and_summaries_pass(read, beside):

@@ -7,7 +7,8 @@ from datetime import date
 import pytest
 from lxml import etree
 from scenes.messages.own_documents import as_csv, as_fixed, as_json, as_xml, fund, list_fields, trade
-from scenes.messages.table_links import MANAGER, Link, add, agree_to_all, list_sides
+from scenes.messages.table_links import MANAGER, Link, add, agree_to_all, list_sides, table
+from scenes.nodes.network_setup import lei
 from scenes.nodes.running_node import yakujo
 
 from node.consortium.setup.package_data import shared_folder
@@ -205,3 +206,26 @@ def test_a_state_file_removes_one_fund(state_files, removal, step):
         link.send(write_state(*first[::-1]))
         assert link.take_rejections()
         assert [side.statements[-1].block["quantity"] for side, _ in list_sides(link)] == ["600"]
+
+
+@pytest.mark.parametrize(
+    ("column", "sampled", "is_asked"),
+    [("Desk", ("", ""), True), ("Desk", ("Prime", "Other"), False), ("Broker", ("", ""), False)],
+    ids=["empty in the sample", "varied in the sample", "beside a broker column"],
+)
+def test_an_ignored_column_may_begin_to_name_another_broker(tmp_path, column, sampled, is_asked):
+    own = "YAKUJOTRIALBROKER023"
+
+    def write(*cells: str) -> bytes:
+        rows = (
+            f"T-101,Buy,F{at},100,{own if column == 'Broker' else 'EQ'},{one}"
+            for at, one in enumerate(cells, 1)
+        )
+        return table(f"Trade Ref,Side,Fund,Quantity,{column},Via", *rows)
+
+    with add(tmp_path, write(*sampled), "--counterparty", own, "--column=ignored=Via") as first:
+        first.add_broker(lei("TESTRIVAL"))
+        with first.restart() as link:
+            assert link.read(write(own, "Urgent")) == ["buy F1=100 F2=100"]
+            [answer] = link.read(write("", "Rival Brokers"))
+            assert "Via: Rival Brokers" in answer if is_asked else answer == "buy F1=100 F2=100"
