@@ -10,7 +10,8 @@ accepted. No market is assumed.
   RICs must be imported.
 - A currency leaves those listed in it, and a second code those that have both.
 - The type ADR leaves US ISINs, a bond no share, and a derivative nothing. A preferred share leaves no US
-  ticker of up to four letters, unless its imported name says preferred or ADR.
+  ticker of up to four letters, unless its imported name says preferred or ADR. Nor may it have the ISIN of
+  such a ticker, if that is its issuer's first share.
 - A country or name leaves those that fit. A market outweighs both, unless the name is another candidate's. A
   currency other than EUR outweighs only the country.
 
@@ -65,6 +66,7 @@ _PAN_EUROPEAN: Final = ("CHIX", "BATE", "TRQX")
 _NO_MARKET: Final = ("", "XOFF", "XXXX", "XOTC", "OTC", "SMART", "N/A", "-")
 _EURO: Final = "EUR"  # many markets trade in it, so it confirms none
 _US_SHARE: Final = re.compile(r"US\w{6}[0-9]{4}")  # the CUSIP of a bond has a letter in its issue number
+_FIRST_SHARE: Final = re.compile(r"US\w{6}10")  # the issue number of an issuer's first share
 _PREFERRED: Final = re.compile(r"(?i)(ps|pfd|preferred)\b")  # its US ticker has a suffix or fifth letter
 _NAMED_MAX: Final = 3  # candidates in a rejection
 
@@ -130,7 +132,7 @@ def resolve_security(
     unique = {one: isin for one in codes if (isin := _find_unique(directory, one, facts.day))}
     if unique:
         found = Resolution(next(iter(unique.values())), tuple(unique))
-        if _lacks_receipt(found.isin, facts.product):
+        if _lacks_receipt(found.isin, facts.product) or _is_common(directory, found.isin, facts.product):
             return _contradict(found.by[0], found.isin, facts.product)
     elif not (found := _choose(directory, codes, facts)).isin:
         return found
@@ -485,6 +487,15 @@ def _lacks_preference(directory: SecurityDirectory, one: Candidate, product: str
         return False
     name = known.name if (known := directory.get(one.isin)) else ""
     return not (SENIOR_NAME.search(name) or read_product(name) == "adr")
+
+
+def _is_common(directory: SecurityDirectory, isin: str, product: str) -> bool:
+    """Return whether a trade in a preferred share has an ISIN that is certainly a common share's.
+
+    The ticker alone would not prove that: a list of holdings may give a preferred share its issuer's.
+    """
+    listed = (Candidate(isin, one) for one in directory.list_codes(isin)) if _FIRST_SHARE.match(isin) else ()
+    return any(_lacks_preference(directory, one, product) for one in listed)
 
 
 def _names_another(

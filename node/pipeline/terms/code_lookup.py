@@ -21,7 +21,7 @@ from canonical.identifiers import FundAccount, Instrument, LocalCode, Party
 from canonical.message import Affirmation, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.security import SecurityTerms
-from node.consortium.network.guest import Guest
+from node.consortium.network.guest import FIX_ISSUER, Guest
 from node.consortium.network.network_file import Institution, Network
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.funds.directory import FundDirectory
@@ -271,6 +271,16 @@ class MasterDataIndex:
             ):
                 if rival and rival is not guest and rival.lei in self.partners(self.sender):
                     yield "local", party.local.code, rival
+            # The issuer has given this code to another firm, whether or not that is a counterparty.
+            if guest and found and party.local.issuer != FIX_ISSUER and self._is_other_firm(guest, found):
+                yield "local", party.local.code, found
+
+    def _is_other_firm(self, guest: Institution, firm: Institution) -> bool:
+        """Tell whether a guest's LEI or BIC proves that it has not joined the network as a firm."""
+        real = self.state.guests.get(guest.lei) or guest
+        if real.lei:
+            return real.lei != firm.lei
+        return bool(real.bic and firm.bic and real.bic[:_BIC_OF_FIRM] != firm.bic[:_BIC_OF_FIRM])
 
     def _firm(self, bic: str) -> Institution | None:
         """Find an institution by BIC. A branch that is not enrolled resolves to its head office."""

@@ -220,7 +220,9 @@ def _describe_mt(facts: StatedFacts, fields: Tree) -> StatedFacts:
 
 def _describe_fix(facts: StatedFacts, fields: Tree) -> StatedFacts:
     route, product = _text(fields, "100"), _text(fields, "167")
-    product = product or ("preferred" if _text(fields, "461").startswith(("EP", "EF")) else "")
+    # Engines send CS for any share.
+    if product in ("", "CS") and _text(fields, "461").startswith(("EP", "EF")):
+        product = "preferred"
     if not facts.place and list_countries(route) and (len(route) > len("SG") or "15" not in fields):
         facts = facts._replace(venue=route)  # two letters may also be a broker's initials
     return facts._replace(

@@ -9,8 +9,10 @@ from scenes.manual.manual_shell import CONF
 from scenes.messages.native_messages import affirmed, list_delivered_texts
 from scenes.nodes.guest_scene import BIC, LEI, NAME, add_guests, load_state, new_guest
 from scenes.nodes.network_setup import BROKER, INVESTOR
+from scenes.nodes.network_setup import lei as build_lei
 
 from canonical.identifiers import LocalCode
+from node.consortium.network.network_file import copy_network
 from node.consortium.setup.settings import load_client_settings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import MessageParser
@@ -19,6 +21,8 @@ from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.writers.firm_names import name_firm
 from node.reporting.inspection.store_reader import StoreReader
+
+STRANGER = build_lei("TESTSTRANGER")
 
 
 def coded_guest(code: str = "KAEDE", sponsor: str = BROKER, issuer: str = "", **fields) -> GuestUpdate:
@@ -64,6 +68,30 @@ async def test_another_firms_lei_beside_the_code_is_rejected(tmp_path, code, sou
         both = report_to(f"{code}|447={source}|452=9|448={INVESTOR}|447=N")
         await host.send(broker=rewrite(both, "453=1", "453=2"))
         assert "different firms" in list_delivered_texts(host.node, "broker")[-1]
+
+
+@pytest.mark.parametrize(
+    ("fields", "rejected"),
+    [
+        ({"lei": LEI}, ["TSE"]),
+        ({"bic": BIC}, ["TSE"]),
+        ({"lei": STRANGER}, []),
+        ({"bic": "STRAJPJTOSA"}, []),
+        ({}, []),
+    ],
+)
+async def test_an_issuers_code_for_another_firm_does_not_name_a_guest(tmp_path, fields, rejected):
+    """The other firm is a member, but no counterparty. Without an LEI or BIC, the guest may be that firm."""
+    async with hosting(tmp_path, coded_guest("19998", INVESTOR, **fields)) as host:
+        state = load_state(host.node)
+    codes = tuple(LocalCode(code="19998", issuer=one) for one in ("TSE", "FIX"))
+    member = state.public.by_lei[BROKER].model_copy(
+        update={"lei": STRANGER, "bic": "STRAJPJT", "codes": codes}
+    )
+    state.public = copy_network(state.public, institutions=(*state.public.institutions, member))
+    index = MasterDataIndex(state).for_firm(INVESTOR)
+    parties = {one: {"broker": {"local": {"code": "19998", "issuer": one}}} for one in ("TSE", "FIX", "ASMG")}
+    assert [issuer for issuer, party in parties.items() if index.find_unknown_codes(party)] == rejected
 
 
 @pytest.mark.parametrize("sponsor", [BROKER, INVESTOR])

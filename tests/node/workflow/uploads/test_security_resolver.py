@@ -50,6 +50,7 @@ SE0000115446,share,VOLV B,XSTO,SEK,
 NL0010273215,share,ASML,XAMS,EUR,ASML.AS
 US0605051046,share,BAC,XNYS,USD,,Bank of America
 US0605056821,share,BAC-B,XNYS,USD,
+US9497468044,share,WFC,XNYS,USD,,Wells Fargo
 US67066G1040,share,,,USD,NVDA.MI
 KYG875721634,share,,,HKD,0700.HK
 """
@@ -85,6 +86,12 @@ def read(state: NetworkState, sender, raw: bytes) -> str:
         ("55=BAC|167=PS", "states PS"),
         ("55=BAC|461=EPXXXX", "states preferred"),
         ("55=BAC|167=PS|48=US0605056821|22=4", "US0605056821 in USD"),
+        ("55=BAC|167=CS|461=EPXXXX", "states preferred"),
+        ("55=BAC|167=CS|461=ESXXXX", "US0605051046 in USD"),
+        ("48=US0605051046|22=4|167=PS", "states PS"),
+        ("48=060505104|22=1|167=PS", "states PS"),
+        ("48=US0605051046|22=4|167=CS", "US0605051046 in USD"),
+        ("48=US9497468044|22=4|167=PS", "US9497468044 in USD"),  # listed under its issuer's ticker
         ("55=BAC-B|167=PS", "US0605056821 in USD"),
         ("55=ASML.AS", "NL0010273215 in EUR"),
         ("55=0700.HK", "KYG875721634 in HKD"),
