@@ -6,7 +6,7 @@ node.pipeline.settlement.order_budget adds up an order's trades.
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal
 from typing import Final
@@ -19,7 +19,7 @@ from adapters.mapping.multipart import read_parts
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
 from canonical.amounts import total
-from canonical.message import AllocationInstruction, AllocationResponse, BlockResponse, Cancellation, Message
+from canonical.message import AllocationResponse, BlockResponse, Cancellation, Message
 from canonical.trade import Side
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.partial_amounts import LONE_NETS
@@ -32,6 +32,7 @@ RELATED: Final = "@related"
 """The canonical place, in a mapping, of a reference that may or may not name the same trade's message."""
 _QUANTITY: Final = re.compile(r"[0-9]{1,18}(\.[0-9]{0,18})?")
 _REFUSALS: Final = "refusals"
+_FUND_LISTS: Final = ("allocations", "funds")
 _PLACES: Final = ("venue", "listing_market", "market_country")
 
 
@@ -40,8 +41,10 @@ class ControlValues(BaseModel, frozen=True):
 
     cited: a new message's values in the place where a correction names its original. related: see RELATED.
     isin, side, trade_date, currency, places: as a cancellation repeats them. places: by the name in `Terms`.
+    repeated: the number of funds that a cancellation repeats, and their quantity, if its block has no more.
     unknown_security: the code in a bust, if it identifies no security.
-    nets: an allocation's lone net amounts, by fund. order_size: the quantity of the order that it books.
+    nets: an allocation's lone net amounts, by fund. quantities: those to which a table's nets belong.
+    order_size: the quantity of the order that an allocation books.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
     """
 
@@ -52,8 +55,10 @@ class ControlValues(BaseModel, frozen=True):
     trade_date: date | None = None
     currency: str = ""
     places: dict[str, str] = {}
+    repeated: tuple[int, Decimal] | None = None
     unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
+    quantities: dict[str, Decimal] = {}
     order_size: Decimal | None = None
     listed: tuple[str, ...] = ()
     criticised: tuple[str, ...] = ()
@@ -79,6 +84,7 @@ def echo_control_values(
     first, values = messages[0], _NONE
     if isinstance(first, Cancellation):
         values = _read_repeated_terms(directory, mapped)
+        values = values.model_copy(update={"repeated": _read_repeated_funds(mapping, parts, mapped.document)})
         if mapping.cumulative and not values.isin and (codes := list_stated_codes(mapping, parts)):
             values = values.model_copy(update={"unknown_security": codes[0].code[:64]})
     elif isinstance(first, AllocationResponse | BlockResponse) and first.agreed:
@@ -88,6 +94,17 @@ def echo_control_values(
         if _QUANTITY.fullmatch(order_size) and Decimal(order_size):  # zero is a filler
             values = values.model_copy(update={"order_size": Decimal(order_size)})
     return {} if values == _NONE else {CONTROL: values.model_dump_json(exclude_defaults=True)}
+
+
+def echo_lone_nets(funds: Sequence[tuple[str, Decimal, Tree | None]]) -> dict[str, str]:
+    """Return the echo of a table's net amounts that are not sent. funds: each row's code, quantity and net.
+
+    A row with a key may later be joined by further rows of its fund, so the quantities are kept too.
+    """
+    nets = dict(_add_nets((code, net) for code, _, net in funds))
+    quantities = {code: total(one for own, one, _ in funds if own == code) for code in nets}
+    values = ControlValues(nets=nets, quantities=quantities)
+    return {CONTROL: values.model_dump_json(exclude_defaults=True)} if nets else {}
 
 
 def _read_repeated_terms(directory: MasterDataIndex, mapped: MappingResult) -> ControlValues:
@@ -100,6 +117,19 @@ def _read_repeated_terms(directory: MasterDataIndex, mapped: MappingResult) -> C
         currency=get_currency(mapped.document),
         places={name: terms[name] for name in _PLACES if terms.get(name)},
     )
+
+
+def _read_repeated_funds(
+    mapping: MappingFile, parts: Sequence[NativeMessage], document: Tree
+) -> tuple[int, Decimal] | None:
+    """Read a cancellation's funds by the rules for those of a trade."""
+    read = read_parts(mapping, parts, {}, set(_FUND_LISTS)).document
+    funds = next(filter(None, map(read.get, _FUND_LISTS)), ())
+    quantity = total(one.get("quantity", Decimal(0)) for one in funds)
+    # Beside the quantity of the whole block, one fund may only fill the fields that a layout requires.
+    if not quantity or document.get("block", {}).get("quantity", quantity) != quantity:
+        return None
+    return len({one.get("account", {}).get("code") for one in funds}), quantity
 
 
 def _read_listed_accounts(mapping: MappingFile, parts: Sequence[NativeMessage]) -> ControlValues:
@@ -124,7 +154,8 @@ def _read_statement(
         used = {first.reference, *(link.value for link in first.links)}
         cited = tuple(one for one in _list_references(mapping, parts, "replaces") if one not in used)
         related = tuple(one for one in _list_references(mapping, parts, RELATED) if one != first.reference)
-    nets = dict(_add_nets(first, document[LONE_NETS])) if LONE_NETS in document else {}
+    codes = (one.account.code for one in getattr(first, "allocations", ()))
+    nets = dict(_add_nets(zip(codes, document.get(LONE_NETS, ()), strict=False)))
     return ControlValues(cited=cited, related=related, nets=nets) if cited or related or nets else _NONE
 
 
@@ -141,12 +172,11 @@ def _list_references(mapping: MappingFile, parts: Sequence[NativeMessage], place
     return list(dict.fromkeys(filter(None, (read_reference({"reference": one}) for one in texts))))
 
 
-def _add_nets(first: Message, nets: Sequence[Tree | None]) -> Iterator[tuple[str, tuple[Decimal, str]]]:
-    """Yield each fund's net amount and currency, unless one of its parts has none. nets: by allocation."""
-    allocations = first.allocations if isinstance(first, AllocationInstruction) else ()
+def _add_nets(nets: Iterable[tuple[str, Tree | None]]) -> Iterator[tuple[str, tuple[Decimal, str]]]:
+    """Yield each fund's net amount and currency, unless one of its parts has none."""
     by_fund = dict[str, list[Tree | None]]()
-    for allocation, net in zip(allocations, nets, strict=False):
-        by_fund.setdefault(allocation.account.code, []).append(net)
+    for code, net in nets:
+        by_fund.setdefault(code, []).append(net)
     for code, own in by_fund.items():
         if len(stated := [one for one in own if one]) == len(own):
             yield code, (total(one["amount"] for one in stated), stated[0]["currency"])

@@ -30,6 +30,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.control_values import echo_lone_nets
 from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.history.trade_outline import TradeOutline, echo_outlines
 from node.pipeline.tables.answered_file import FileAnswers, add_answers, split_answers
@@ -215,6 +216,8 @@ class TableClient(Client):
         if trade.result.problems:
             echo |= echo_outlines(outline_drafts(trade.file, trade.parts))
             echo |= echo_changes(trade.file, trade.parts)
+        nets = (pair for one in trade.parts for pair in zip(one.shares, one.lone_nets, strict=False))
+        echo |= echo_lone_nets([(code, quantity, net) for (_, code, quantity), net in nets])
         rows = trade.file.identities[trade.draft.line]
         mentions = {
             word: at for one in trade.parts for word, at in trade.file.identities[one.line].mentions.items()

@@ -1,7 +1,7 @@
 """Tell an asset manager, before it affirms, that the broker's net amount is not that of its allocation.
 
-The matching compares amounts only if they add up. An MT514 may state a net amount alone, which its sender's
-node keeps (node.pipeline.clients.control_values). The trade still waits for the affirmation, which decides.
+The matching compares amounts only if they add up. An MT514 or a table may state a net amount alone, which its
+sender's node keeps (node.pipeline.clients.control_values). The trade still waits for the affirmation.
 """
 
 import sqlite3
@@ -71,7 +71,12 @@ def _pair_nets(
     sent = (decrypted_table.submissions_by(connection, raw, result.broker, accepted=True) for raw in raws)
     messages = (one for each in sent for _, submission in each[:1] for one in submission.messages)
     confirmations = (one for one in messages if isinstance(one, Confirmation))
-    nets = [part.net for one in confirmations for part in one.funds if part.account == fund.account]
+    parts = [part for one in confirmations for part in one.funds if part.account == fund.account]
+    nets = [one.net for one in parts]
+    # A table's net amount may be that of only some of the fund's rows.
+    quantities = [load_values(raw).quantities.get(fund.account.code, Decimal(0)) for raw in allocations]
+    if total(quantities) not in (0, total(one.quantity for one in parts)):
+        return None
     if {one.currency for one in nets} != {one[1] for one in stated if one}:
         return None
     return total(one.amount for one in nets), total(one[0] for one in stated if one), nets[0].currency

@@ -91,6 +91,7 @@ class Draft:
 
     shares: each fund's row, code and quantity. messages: empty where there is an error.
     removed: the rows of a correction that give a fund the quantity 0. successor: the file's next version.
+    lone_nets: each share's net amount, if the amounts are not sent.
     is_unaddressed: it cancels by number alone. Its counterparty is provisional until that is looked up.
     """
 
@@ -100,6 +101,7 @@ class Draft:
     group: int = 0
     terms: dict[str, Any] = field(default_factory=dict)
     shares: list[tuple[Row, str, Decimal]] = field(default_factory=list)
+    lone_nets: list[Tree | None] = field(default_factory=list)
     reference: str = ""
     messages: tuple[Message, ...] = ()
     errors: list[Finding] = field(default_factory=list)
@@ -435,6 +437,9 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
             {**share, "price": document["block"]["price"], **found}
             for share, found in zip(shares, amounts, strict=True)
         ]
+    elif "allocations" in document and not layout.fund_columns:
+        stated = zip(draft.rows, amounts, strict=True)
+        draft.lone_nets = [found["net"] if row.values.get(NET) else None for row, found in stated]
 
 
 def _describe_share(row: Row, code: str, quantity: Decimal) -> Tree:

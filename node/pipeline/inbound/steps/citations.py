@@ -10,9 +10,10 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
+from canonical.amounts import total
 from canonical.journal.citations import is_live, iter_rivals, list_versions
 from canonical.journal.deal import StatedLine
-from canonical.journal.entry import Entry, Subject, read_entry, read_statements
+from canonical.journal.entry import Entry, Statement, Subject, read_entry, read_statements
 from canonical.journal.stances import Stance, StanceKind
 from canonical.message import AllocationResponse, BlockResponse, Cancellation, Message, Role
 from canonical.problems import Problem, Rule
@@ -132,18 +133,17 @@ def _check_cancellation(
     values: ControlValues,
     upto: int,
 ) -> Doubt | None:
-    """Reject a cancellation that repeats another ISIN or side: its reference may name the wrong trade."""
-    name, text = cancellation.cancels, ""
-    for subject in _iter_subjects(connection, submission, cancellation, upto):
-        has_isin = len(subject.security) == _ISIN_CHARACTERS
-        if has_isin and values.isin not in (None, subject.security):
-            text = CodedText(
-                "cancels_other_trade", reference=name, known=subject.security, stated=values.isin
-            )
-        elif values.side not in (None, subject.side):
-            text = CodedText("cancels_other_side", reference=name)
-        else:
-            return None
+    """Reject a cancellation that repeats another ISIN or side, or only some of the funds that it cancels."""
+    name = cancellation.cancels
+    versions = list(_iter_statements(connection, submission, cancellation, upto))
+    misfits = [_compare_subject(name, one.subject, values) for one in versions]
+    text = misfits[-1] if misfits and all(misfits) else ""
+    if not text and values.repeated is not None and cancellation.account is None:
+        count, quantity = values.repeated
+        # The funds are only counted, because the sender may have its own codes for them.
+        is_part = all(quantity < total(line.quantity for line in one.lines) for one in versions)
+        if is_part and count < len(list_live_funds(connection, submission, name, upto) - {""}):
+            text = CodedText("cancels_some_funds", reference=name)
     if not text:
         return None  # the matching rejects an unknown reference
     problem = build_problem(field="cancels", value=name, rule=Rule.STRUCTURE, text=text, path="cancels")
@@ -151,20 +151,27 @@ def _check_cancellation(
     return Doubt(problem, (Stance(StanceKind.CANCELS, name, fund),))
 
 
-def _iter_subjects(
+def _compare_subject(name: str, subject: Subject, values: ControlValues) -> str:
+    """Return why a cancellation's reference may name the wrong trade; empty if its terms fit."""
+    if len(subject.security) == _ISIN_CHARACTERS and values.isin not in (None, subject.security):
+        return CodedText("cancels_other_trade", reference=name, known=subject.security, stated=values.isin)
+    return "" if values.side in (None, subject.side) else CodedText("cancels_other_side", reference=name)
+
+
+def _iter_statements(
     connection: sqlite3.Connection, submission: Submission, cancellation: Cancellation, upto: int
-) -> Iterator[Subject]:
-    """Yield the terms of each version of a cancelled message. A system may repeat those of any."""
+) -> Iterator[Statement]:
+    """Yield each version of a cancelled message. A system may repeat any."""
     role = _get_role(submission.sender, cancellation)
     for cited in resolve_sent(connection, submission.sender, cancellation.cancels).iter_corrected(
         cancellation
     ):
         for messages in cited.iter_submissions(cancellation):
-            yield from (one.subject for one in read_statements(messages, role))
+            yield from read_statements(messages, role)
         for one in _iter_versions(connection, submission, cited.reference, upto):
-            yield one.statement.subject
+            yield one.statement
             # A correction of the security is in another deal, and this one has only its entry.
-            yield from (new.subject for new in (one.ended_by.statements if one.ended_by else ()))
+            yield from one.ended_by.statements if one.ended_by else ()
 
 
 def _check_acceptance(

@@ -16,6 +16,7 @@ from typing import Final
 from canonical.guest_ids import is_guest_id
 from canonical.message import ExecutionNotice
 from canonical.submission import Submission
+from node.pipeline.clients.control_values import load_control_values
 from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.guests.successor import with_cited_relationship
@@ -67,7 +68,7 @@ from node.pipeline.inbound.steps.rewrite_types import (
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
-from node.pipeline.inbound.steps.unchecked_amounts import check_accepted_amounts
+from node.pipeline.inbound.steps.unchecked_amounts import check_accepted_amounts, check_late_nets
 from node.pipeline.inbound.steps.voided_allocations import succeed_voided
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
@@ -162,6 +163,11 @@ def _add_implied_block(sent: RewriteContext, submission: Submission) -> RewriteR
 def _check_accepted_amounts(sent: RewriteContext, submission: Submission) -> RewriteResult:
     state = sent.parser.directory.state
     return check_accepted_amounts(sent.connection, state, sent.client, submission) or submission
+
+
+def _check_late_nets(sent: RewriteContext, submission: Submission) -> RewriteResult:
+    state, values = sent.parser.directory.state, load_control_values(sent.ready.echo)
+    return check_late_nets(sent.connection, state, submission, values) or submission
 
 
 def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -450,6 +456,12 @@ REWRITES: Final = (
         _check_citations,
         when=(Trait.PARTY,),
         after={"place_report": "A report that replaces the cited notice is not a new message."},
+    ),
+    Rewrite(
+        "check_late_nets",
+        "Reject an allocation whose net amount contradicts a trade that was agreed without it.",
+        _check_late_nets,
+        when=(Trait.PARTY,),
     ),
     Rewrite(
         "check_previous",

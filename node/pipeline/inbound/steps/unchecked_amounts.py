@@ -2,10 +2,12 @@
 
 A system may affirm or accept without comparing, so its answer supplies only what is otherwise open. The
 matching compares a firm's full amounts. Without those, two things stand for them: a net amount that the firm
-has stated alone, as an MT514 may, and the commission of the tariff that both firms have signed.
+has stated alone, as an MT514 or a table may, and the commission of the tariff that both firms have signed.
 
 For example, both have signed 3 cents a share, the allocation charges 30, and the broker's system accepts it.
 The trade stays open until a firm corrects it, or a user accepts it on the page.
+
+A lone net amount that only comes after the agreement is rejected instead, as an objection to the trade.
 """
 
 import sqlite3
@@ -19,6 +21,10 @@ from canonical.amounts import plain, total
 from canonical.contracts.facade import Half
 from canonical.currencies import MINOR_UNITS
 from canonical.journal.assignment import ROUNDING_UNITS
+from canonical.journal.citations import iter_rivals
+from canonical.journal.deal import replay_deal
+from canonical.journal.entry import read_entry
+from canonical.journal.stances import Stance, StanceKind
 from canonical.message import (
     Affirmation,
     AllocationResponse,
@@ -37,13 +43,15 @@ from canonical.submission import Submission
 from canonical.trade import FundFigures
 from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.state import NetworkState
+from node.core.store.journal_table import list_entries, name_deal
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.control_values import load_control_values
+from node.pipeline.clients.control_values import ControlValues, load_control_values
 from node.pipeline.clients.staff import StaffClient
 from node.pipeline.history.by_reference import pair_key
 from node.pipeline.history.message_state import list_echoes
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import find_sides_by_reference, list_messages_in_force, load_side
+from node.pipeline.inbound.steps.rewrite_types import Doubt
 from node.pipeline.terms.tariff_amounts import calculate_alone, find_signed_tariff
 
 _Answer: TypeAlias = Affirmation | AllocationResponse
@@ -61,6 +69,37 @@ def check_accepted_amounts(
         if isinstance(answer, _Answer) and (is_affirmed or getattr(answer, "agreed", False)):
             for text in _iter_contradictions(connection, state, answer):
                 return build_problem(field="answers", value=answer.answers, rule=Rule.NOT_ALLOWED, text=text)
+    return None
+
+
+def check_late_nets(
+    connection: sqlite3.Connection, state: NetworkState, submission: Submission, values: ControlValues
+) -> Doubt | None:
+    """Reject a firm's first allocation of an agreed fund if its lone net amount is not the agreed one."""
+    first = submission.messages[0]
+    parties = first.broker.lei or "", first.investor.lei or ""
+    for own in read_entry(0, submission).statements if values.nets else ():
+        entries, day = list_entries(connection, name_deal(*parties, own.subject)), own.subject.trade_date
+        # A firm that has allocated the fund before now rebooks it, or allocates a further slice.
+        allocated = {one.line.fund for one in replay_deal(entries).lines[Role.INVESTOR]}
+        confirmed = [
+            one for one in iter_rivals(entries, Role.BROKER, own) if one.statement.subject == own.subject
+        ]
+        for line in (one for one in own.lines if one.fund in values.nets.keys() - allocated):
+            figures = line.fund, line.quantity, line.price
+            same = [one for one in confirmed if (one.line.fund, one.line.quantity, one.line.price) == figures]
+            # A confirmation that is still open is compared when it is affirmed.
+            if not same or not all(one.trade and one.trade.is_agreed for one in same):
+                continue
+            net, currency = values.nets[line.fund]
+            rules = read_for_currency(state.rules_for(*parties, day), state.now, day, currency)
+            agreed = [one.line.net or net for one in same]
+            if all(_differs(rules.compare.fund.net, one, net, currency) for one in agreed):
+                text = CodedText(
+                    "agreed_other_net", fund=line.fund, agreed=plain(agreed[0]), stated=plain(net)
+                )
+                stance = Stance(StanceKind.REJECTS, same[0].statement.references[0], line.fund)
+                return Doubt(build_problem(field="net", rule=Rule.NOT_ALLOWED, text=text), (stance,))
     return None
 
 
@@ -105,17 +144,15 @@ def _load_lone_nets(connection: sqlite3.Connection, own: Half) -> dict[str, tupl
         one.source.raw for one in own.statements if one.source.kind is Kind.ALLOCATION_INSTRUCTION
     )
     echoes = (echo for raw in raws for echo in list_echoes(connection, raw)[:1])
-    nets = {code: net for echo in echoes for code, net in load_control_values(echo).nets.items()}
+    nets = {code: values for values in map(load_control_values, echoes) for code in values.nets}
     parts = [
         part
         for _, messages in (list_messages_in_force(connection, own) if nets else ())
         for one in messages
         for part in getattr(one, "allocations", ())
     ]
-    return {
-        code: (total(one.quantity for one in parts if one.account.code == code), *net)
-        for code, net in nets.items()
-    }
+    allocated = {code: total(one.quantity for one in parts if one.account.code == code) for code in nets}
+    return {code: (one.quantities.get(code, allocated[code]), *one.nets[code]) for code, one in nets.items()}
 
 
 def _list_priced_funds(connection: sqlite3.Connection, own: Half | None) -> set[str]:

@@ -1,6 +1,8 @@
 """What a message cites, totals or repeats is compared. Each rejection has a sound neighbour."""
 
+import json
 import re
+import tomllib
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
@@ -12,6 +14,7 @@ from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import BROKER, INVESTOR, client, keys_of
 from scenes.nodes.scene import in_folder, running
+from simulated_desks import DESK_CLIENTS
 
 from node.core.keys.keyring import KeyRing
 from node.operations.upgrade.trial import try_recent_work
@@ -234,6 +237,87 @@ async def test_a_lone_net_amount_is_compared_before_the_affirmation(
         assert len(list_instructions(desks)) == 4
 
 
+LATE = {  # what differs from the agreed fund, and whether the MT514 passes
+    "the net amount": ({}, 210, False),
+    "only its rounding": ({}, 2, True),
+    "the price too": ({"block": OTHER_PRICE}, 210, True),
+    "the quantity too": ({"block": replace(BLOCK, funds=dict.fromkeys(BLOCK.funds, 100))}, 210, True),
+    "the side too": ({"block": replace(BLOCK, buys=not BLOCK.buys)}, 210, True),
+    "the order too": ({"order": "ORDER2"}, 210, True),
+    "not yet affirmed": ({}, 210, True),
+    "allocated before": ({}, 210, True),
+}
+
+
+@pytest.mark.parametrize("name", LATE)
+async def test_a_lone_net_amount_is_compared_after_the_affirmation(tmp_path: Path, name: str):
+    changes, less, passes = LATE[name]
+    net = NETS[FIRST] - less
+    amount = f":16R:SETDET|:22F::SETR//TRAD|:16R:AMT|:19A::SETT//JPY{net},|:16S:AMT|:16S:SETDET|-}}"
+    first, second = (write(INVESTOR, "MT514", f"A{one}", fund=one, **changes) for one in BLOCK.funds)
+    async with open_desks(tmp_path) as desks:
+        if name == "allocated before":
+            await desks.state(INVESTOR, "J", "J")
+        await desks.state(BROKER, "AS", "S")
+        await desks.accept(INVESTOR, "AT", "", "S")
+        for number in (1, 2) if name != "not yet affirmed" else ():
+            await desks.accept(INVESTOR, "MT517", f"U{number}", f"S/{number}")
+        await desks.send(INVESTOR, "MT514", alter(first, "-}", amount.replace("|", "\r\n")), second)
+        assert (list_rejections(desks, INVESTOR) == "") is passes
+        assert ("objected" not in list_causes(desks)) is passes
+
+
+TABLE = """
+format = "delimited"
+message = "trades"
+answer = ["result"]
+refusal = ["refusal"]
+layout.columns = ["Ref", "Row", "Broker", "Side", "ISIN", "Currency", "Trade Date", "Settle Date",
+    "Price", "Fund", "Quantity", "Net Amount"]
+table.key = "allocation_id"
+table.columns = { Ref = "reference", Row = "allocation_id" }
+table.constants = {}
+table.answers = { "unsent_amounts:Net Amount" = "confirm" }
+"""
+
+
+def write_rows(*rows: tuple) -> bytes:
+    """Write rows of BLOCK, each with its key, fund, quantity and net amount."""
+    terms = f"{'Buy' if BLOCK.buys else 'Sell'},{BLOCK.isin},JPY,{BLOCK.trade_date},{BLOCK.settlement_date}"
+    lines = (f"T1,{key},BRKAJPJT,{terms},{BLOCK.price},{','.join(map(str, own))}" for key, *own in rows)
+    return "\n".join([",".join(tomllib.loads(TABLE)["layout"]["columns"]), *lines, ""]).encode()
+
+
+@pytest.mark.parametrize("case", ["equal", "other", "no column", "a later fill"])
+async def test_a_tables_net_amount_counts_without_a_commission(tmp_path: Path, monkeypatch, case: str):
+    (tmp_path / "trades.toml").write_text(TABLE)
+    for name in ("result", "refusal"):
+        (tmp_path / f"{name}.toml").write_text(f'extends = "delimited/{name}"\n')
+    own = client("investor", mappings=str(tmp_path), reads={"trades": "trades"}, copies={})
+    monkeypatch.setitem(DESK_CLIENTS, "manager-desk-csv", own.model_copy(update={"name": "manager-desk-csv"}))
+    automatic = DESK_CLIENTS["manager-desk-mt"].model_copy(update={"affirmations": "automatic"})
+    monkeypatch.setitem(DESK_CLIENTS, "manager-desk-mt", automatic)
+    quantity, net = BLOCK.funds[FIRST], NETS[FIRST] - (210 if case == "other" else 0)
+    second = ("A2", SECOND, BLOCK.funds[SECOND], NETS[SECOND])
+    files = [write_rows(("A1", FIRST, quantity, net), second)]
+    if case == "a later fill":
+        half = (FIRST, quantity // 2, NETS[FIRST] // 2)
+        files = [write_rows(("A1", *half), second), write_rows(("A3", *half))]
+    if case == "no column":
+        files = [re.sub(rb",[^,]*\n", b"\n", files[0])]
+    async with open_desks(tmp_path) as desks:
+        for raw in files:
+            await desks.send(INVESTOR, "CSV", raw)
+        assert list_rejections(desks, INVESTOR) == ""
+        told = (await desks.state(BROKER, "AS", "S")).get("manager-desk-csv", "")
+        assert (str(NETS[FIRST]) in told) is (case == "other")
+
+        await desks.accept(INVESTOR, "AT", "", "S")
+        for number in (1, 2):
+            await desks.accept(INVESTOR, "MT517", f"U{number}", f"S/{number}")
+        assert len(list_instructions(desks)) == (0 if case == "other" else 4)
+
+
 LISTS = {  # the accounts of an acceptance, and whether it passes
     "a code alone": ("88=0", True),
     "all accounts with a code": (f"78=2|79={FIRST}|776=0|79={SECOND}|776=0", True),
@@ -277,6 +361,41 @@ async def test_a_cancellation_repeats_the_isin_and_side_of_its_message(tmp_path:
 
         await desks.state(firm, kind, "X3", action=CANCEL, earlier="A", block=OTHER_PRICE, **own)
         assert desks.node.rows("SELECT COUNT(*) FROM said") == [(2,)]
+
+
+ONE_FUND = replace(BLOCK, funds={FIRST: BLOCK.funds[FIRST]})
+
+
+@pytest.mark.parametrize(("firm", "kind"), [(INVESTOR, "J"), (INVESTOR, "CSV"), (BROKER, "AS")])
+async def test_a_cancellation_of_a_block_repeats_more_than_one_fund(tmp_path: Path, firm: str, kind: str):
+    async with open_desks(tmp_path) as desks:
+        await desks.state(firm, kind, "A")
+        answers = await desks.state(firm, kind, "X1", action=CANCEL, earlier="A", block=ONE_FUND)
+        assert "more funds" in "".join(answers.values())
+        await desks.state(*((BROKER, "AS") if firm == INVESTOR else (INVESTOR, "J")), "B")
+        assert (list_causes(desks), list_instructions(desks)) == (["change_rejected"] * 2, [])
+
+        smaller = replace(BLOCK, funds=dict.fromkeys(BLOCK.funds, 1))
+        await desks.state(firm, kind, "X2", action=CANCEL, earlier="A", block=smaller)
+        assert desks.node.rows("SELECT COUNT(*) FROM said") == [(3,)]
+
+
+@pytest.mark.parametrize("case", ["the block's quantity", "an earlier version", "a set of MT514"])
+async def test_a_sound_cancellation_may_repeat_only_one_fund(tmp_path: Path, case: str):
+    cancellation = write(INVESTOR, "J", "X", action=CANCEL, earlier="A", block=ONE_FUND)
+    whole = alter(cancellation, f"|53={ONE_FUND.quantity}|", f"|53={BLOCK.quantity}|")
+    corrected = write(INVESTOR, "J", "A", action=REPLACE, earlier="OLD")
+    singles = [write(INVESTOR, "MT514", fund, fund=fund) for fund in BLOCK.funds]
+    single = write(INVESTOR, "MT514", "X", action=CANCEL, earlier=FIRST, fund=FIRST, block=ONE_FUND)
+    kind, *messages = {
+        "the block's quantity": ("J", write(INVESTOR, "J", "A"), whole),
+        "an earlier version": ("J", write(INVESTOR, "J", "OLD", block=ONE_FUND), corrected, cancellation),
+        "a set of MT514": ("MT514", *singles, single),
+    }[case]
+    async with open_desks(tmp_path) as desks:
+        for raw in messages:
+            await desks.send(INVESTOR, kind, raw)
+        assert list_rejections(desks, INVESTOR) == ""
 
 
 @pytest.mark.parametrize(("cited", "has_corrected_side"), [("A", True), ("B", False)])
@@ -373,3 +492,20 @@ async def test_check_names_the_accepted_messages_that_would_now_be_rejected(tmp_
     assert "client manager-desk-fix: 2 of 4 recent messages" in warnings
     for text in ("cites your J", f"states {SONY}", "singled out", "add up to", "does not count as cancelled"):
         assert text in warnings
+
+
+async def test_check_names_a_client_whose_mapping_skips_a_value(tmp_path: Path, monkeypatch):
+    monkeypatch.setitem(
+        DESK_CLIENTS, "manager-desk-csv", client("json").model_copy(update={"name": "manager-desk-csv"})
+    )
+    trade = {"action": "new", "reference": "A", "broker": "BRKAJPJT", "isin": BLOCK.isin, "side": "buy"}
+    trade |= {"tradeDate": "2026-11-20", "settlementDate": "2026-11-25", "quantity": 1, "price": 1000}
+    trade |= {"split": [{"fund": FIRST, "quantity": 1}], "status": "C"}
+    async with open_desks(tmp_path) as desks:
+        with patch("adapters.mapping.unread_content.list_material_names", return_value=()):
+            await desks.send(INVESTOR, "CSV", json.dumps({"trades": [trade]}).encode())
+        node = desks.node
+        report = try_recent_work(node.settings, node.network, lambda: KeyRing(keys_of(node.sp)))
+    warnings = "\n".join(one for one in report.iter_warnings() if "would now be rejected" in one)
+    assert "client manager-desk-csv: 1 of 1" in warnings
+    assert "have the mapping read status" in warnings
