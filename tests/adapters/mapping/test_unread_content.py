@@ -87,13 +87,10 @@ def test_a_value_passes_if_a_rule_reads_its_like(read):
     rule = '[[field]]\nat = "ValueDate"\nto = "terms/settlement_date"\nconvert = "date_slash"'
     assert read(raw, rules=rule) == [""]
 
-    raw = as_json(
-        trade(
-            Allocation=[fund(Commission="0", Net="1260000", Tax="1", Levy="1", AccruedInterest="1", VAT="1")]
-        )
-    )
-    rule = '[[group.field]]\nat = "Net"\nto = "net"\nconvert = "money"'
-    assert read(raw, rules=rule) == [""]
+    parts = dict.fromkeys(("Tax", "Levy", "AccruedInterest", "VAT"), "1")
+    raw = as_json(trade(Allocation=[fund(Commission="0", Net="1260000", Nil="0", **parts)]))
+    rule = '[[group.field]]\nat = "{}"\nto = "{}"\nconvert = "money"\n'
+    assert read(raw, rules=rule.format("Net", "net") + rule.format("Nil", "consumption_tax")) == [""]
 
 
 def test_a_default_does_not_stand_for_a_stated_currency_or_broker(read):
