@@ -61,7 +61,8 @@ def fund(number: int, name: str = "K1", **changes: str) -> bytes:
         "CurInstrNb": f"{number:03}", "SfkpgAcct": account, "Unit": quantity, "GrssTradAmt": gross,
         "ExctgBrkrAmt": commission, "CsmptnTax": tax, "SttlmAmt": net, "TxId": f"{name}-{number}",
     }  # fmt: skip
-    return _about(name, GOLDEN / "fund-1-of-2" / "message.xml", {**said, **changes})
+    raw = _about(name, GOLDEN / "fund-1-of-2" / "message.xml", {**said, **changes})
+    return raw.replace(b"<Id>F1</Id>", f"<Id>{changes.get('SfkpgAcct', account)}</Id>".encode())
 
 
 def _about(name: str, path: Path, said: dict[str, str]) -> bytes:

@@ -124,8 +124,11 @@ def two_brokers(tmp_path_factory):
 )
 def test_a_cancellation_by_number_alone_finds_its_one_counterparty(two_brokers, files, standing, is_rejected):
     with two_brokers.restart() as link:
+        # With equal quantities, the second booking of a number would be the first one moved.
+        funds = {"A": (), "B": (fund("F1", 500), fund("F2", 400))}
+        new = {name: trade("T-101", *funds[name], Action="NEW", Broker=BROKERS[name]) for name in BROKERS}
         for file in files.split():
-            link.send(as_json(*(BARE.get(one) or trade(Action="NEW", Broker=BROKERS[one]) for one in file)))
+            link.send(as_json(*(BARE.get(one) or new[one] for one in file)))
         rejections = link.take_rejections()
         assert sorted(side.broker for side, _ in list_sides(link)) == [BROKERS[one] for one in standing], (
             rejections
