@@ -7,6 +7,7 @@ when the node's set-up changes, and when its `read_basis` changes.
 import hashlib
 import sqlite3
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cache, partial
 
 from canonical.contracts.facade import account_key
@@ -34,6 +35,7 @@ from node.pipeline.settlement.position_check import PositionCheck
 from node.pipeline.settlement.profile_needs import check_needs
 from node.pipeline.settlement.quarantine import check_quarantine
 from node.pipeline.trade_notes.clearance import (
+    FAILED_CHECK,
     Clearance,
     count_answers,
     find_cleared_position,
@@ -48,6 +50,7 @@ class InstructionChecks:
     def __init__(self, network_state: NetworkState, deliveries: DeliveryRouter, facts: FactLoader) -> None:
         self._facts = facts
         self._network_state = network_state
+        self._deliveries = deliveries
         self.positions = PositionCheck(network_state, deliveries, facts)
         self.conflicts = ConflictReader(network_state)
         self.late_releases = LateReleaseGuard(network_state)
@@ -63,6 +66,12 @@ class InstructionChecks:
         fund = self._facts.find_fund(connection, result, account_key(instruction.account))
         asks_always = any(one.settings.ask_about_further_trades for one in custodians)
         unproven = self._facts.gate.check(connection, result, instruction)
+        # A counterparty at another provider cannot see the hold, and may instruct by other means.
+        if unproven and instruction.counterparty.lei not in self._network_state.served_by(
+            self._deliveries.sp
+        ):
+            note = start_request(connection, result, instruction, instruction.role, FAILED_CHECK, "")
+            request_clearance(connection, replace(note, is_answer=True))
         parties = check_parties(connection, fund, instruction, custodians)
         findings = (
             *self.conflicts.check(connection, result, instruction.role, unproven),

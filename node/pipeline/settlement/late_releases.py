@@ -17,7 +17,8 @@ cure admits a new guest, or if it is too large for a preview (250 allocations).
 If new rules move the last deadline, the earlier one counts. Without deadlines, a trade that settles on its
 trade date is late from the start. The question follows any other hold and a trust bank's affirmation, so that
 the instruction leaves on the answer. It outlasts an amendment and the settlement date, and is asked again if
-the counterparty's SSI for a further fund comes after the answer.
+the counterparty's SSI or the custodian's confirmation for a further fund comes after the answer. If the trade
+is cancelled first, the work queue reminds the firm to cancel what it has sent itself.
 """
 
 import datetime
@@ -48,7 +49,7 @@ from node.pipeline.history.sides import load_side
 from node.pipeline.settlement.final_results import last_final_result
 from node.pipeline.settlement.holds import OVERDUE_IN_QUEUE
 from node.pipeline.settlement.position_check import read_agreed_orders
-from node.pipeline.settlement.records import InstructionRecord, load_instructions, was_sent
+from node.pipeline.settlement.records import WAS_SENT, InstructionRecord, load_instructions, was_sent
 from node.pipeline.settlement.ssi_enrichment import (
     choose_ssi,
     find_market_day,
@@ -80,6 +81,12 @@ _OVERDUE: Final = """SELECT MAX(answered.position) FROM instruction CROSS JOIN c
     ON answered.institution = ?1 AND about = taken_back
     WHERE instruction.institution = ?1 AND trade = ?2 AND instr(answer, ?3)"""
 _WITHDRAWN: Final = "SELECT MAX(position) FROM custodian_answer WHERE institution = ? AND about = ?"
+_CANCELLED: Final = f"""SELECT account, number, latest, (SELECT MAX(answered.position)
+        FROM custodian_answer AS answered
+        WHERE answered.institution = ?1 AND about IN (instruction.reference, taken_back))
+    FROM instruction WHERE institution = ?1 AND trade = ?2 AND standing = 'cancelled' AND {WAS_SENT}
+"""  # noqa: S608 - a constant
+"""The sent instructions that are cancelled, with the positions of the change and of the confirmation."""
 _TIMES: Final = """
     SELECT (SELECT time FROM archive WHERE first + entries <= ?1 AND first <= ?1 AND time > 0
             ORDER BY first DESC LIMIT 1),
@@ -96,7 +103,7 @@ class LateCause(Term):
     DETAILS = "details"  # the counterparty's SSI has completed an instruction that was held on an earlier day
     OWN_SSI = "own_ssi"  # the firm's own SSI, or its guest's, has done so
     DELAYED = "delayed"  # either party's message was read on a later day, as after a new alias
-    LINK = "link"  # its instruction has waited for the custodian's link until after its settlement date
+    LINK = "link"  # it has waited past its settlement date for the custodian's link, or for a cancellation
 
 
 def _find_late_details(
@@ -192,11 +199,12 @@ def _find_delayed_message(
 def _find_late_link(
     connection: sqlite3.Connection, result: Result, new: SettlementInstruction, network: Network
 ) -> int | None:
-    """Return the position of the last withdrawal that has left a fund unsent past its settlement date."""
+    """Return the position at which a fund's wait for its custodian has last ended too late, if any."""
     lei, today = new.owner.lei or "", find_market_day(network, new, epoch_microseconds())
     late = (
         _find_overdue(connection, result.trade, lei),
         *_iter_outlasted(connection, network, result, new, today),
+        *_iter_late_cancellations(connection, network, result, new),
     )
     return max((one for one in late if one is not None), default=None)
 
@@ -220,6 +228,29 @@ def _iter_outlasted(
             [(position,)] = fetch_all(connection, _WITHDRAWN, *names)
             if position is not None and day > _find_day(connection, network, old, position):
                 yield position
+
+
+def _iter_late_cancellations(
+    connection: sqlite3.Connection, network: Network, result: Result, new: SettlementInstruction
+) -> Iterator[int]:
+    """Yield the positions of the confirmations for which a replacement has waited past its settlement date.
+
+    For example, Monday's correction is due on Wednesday, and the custodian confirms the cancellation on
+    Thursday. The firm may have faxed the change on Tuesday.
+    """
+    statement = declare(_CANCELLED, "custodian_answer delivery instruction", text=2)
+    late = {
+        (key, number + 1): confirmed
+        for key, number, changed, confirmed in fetch_all(connection, statement, new.owner.lei, result.trade)
+        if confirmed is not None
+        and find_market_day(network, new, read_author_time(connection, confirmed)) > new.terms.settlement_date
+        # On the day of the change, somebody has just worked on the trade.
+        and _is_later_day(connection, network, new, confirmed, changed)
+    }
+    for one, since in _iter_unsent(connection, result, new) if late else ():
+        # A fund that has returned to the trade only after the confirmation has not waited for it.
+        if (confirmed := late.get((one.fund_key, one.number), 0)) > since:
+            yield confirmed
 
 
 def _find_day(

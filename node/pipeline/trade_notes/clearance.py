@@ -23,7 +23,7 @@ from canonical.identifiers import Lei
 from canonical.journal.entry import OrderTotal
 from canonical.message import Role
 from canonical.release.finding import CLOSED_DAY, LATE_RELEASE
-from canonical.result import Result
+from canonical.result import Result, TradeStatus
 from canonical.settlement.disclosed_ssis import DisclosedSsi
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
@@ -36,6 +36,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_casework
 
 SSI_REQUEST: Final = "ssis"  # the question by which a held instruction asks for the counterparty's details
+FAILED_CHECK: Final = "failed_check"  # an answer without a question: its author's instruction is held
 _Name = Annotated[str, Field(max_length=64)]
 _Position = Annotated[int, Field(ge=0, lt=2**63)]
 
@@ -187,6 +188,15 @@ def list_requested_trades(connection: sqlite3.Connection, lei: str, since: datet
     return [find_stored_id(connection, *row) for row in dict.fromkeys(rows)]
 
 
+def list_failed_checks(connection: sqlite3.Connection, lei: str, since: datetime.date) -> list[str]:
+    """List a firm's trades that have failed its counterparty's release check. since: the first day due."""
+    query = """SELECT trade, note ->> 'broker', note ->> 'investor' FROM clearance
+        WHERE due >= ?1 AND is_answer AND note ->> 'question' = ?3
+        AND ?2 IN (note ->> 'broker', note ->> 'investor') ORDER BY +position"""
+    rows = fetch_all(connection, query, since.isoformat(), lei, FAILED_CHECK)
+    return [find_stored_id(connection, *row) for row in dict.fromkeys(rows)]
+
+
 def read_disclosures(
     connection: sqlite3.Connection, trade: str, lei: str, fund: str = '"ssis"'
 ) -> dict[str, RecordedSsi]:
@@ -223,15 +233,8 @@ def list_open_requests(
     connection: sqlite3.Connection, lei: str, *, trade: str = "", since: datetime.date = datetime.date.min
 ) -> Iterator[Clearance]:
     """Yield a firm's open questions, one for each topic. since: the first day on which one is due."""
-    which = "trade = ?1" if trade else "?1 = ''"
-    query = f"""SELECT note FROM clearance AS asked WHERE {which}
-        AND due >= ?2 AND addressee = ?3 AND NOT is_answer
-        AND note ->> 'question' <> '{SSI_REQUEST}' AND NOT EXISTS (
-            SELECT 1 FROM clearance WHERE topic = asked.topic AND is_answer AND upto >= asked.upto)
-        ORDER BY upto DESC, position"""  # noqa: S608 - constants
     topics = set[str]()
-    for (text,) in fetch_all(connection, query, plain_id(trade), since.isoformat(), lei):
-        one = CLEARANCE.validate_json(text)
+    for one in _iter_unanswered(connection, lei, trade, since):
         seen = ((one.trade, one.position), (one.earlier, one.earlier_position))
         if one.kept is not None and read_version(connection, one.kept, "")[0][0] != Standing.KEPT:
             continue
@@ -242,6 +245,28 @@ def list_open_requests(
         ):
             topics.add(one.topic)
             yield one
+
+
+def list_cancelled_late_trades(connection: sqlite3.Connection, lei: str, *, trade: str = "") -> list[str]:
+    """List the trades that were cancelled before a firm said whether it had instructed them by hand."""
+    notes = _iter_unanswered(connection, lei, trade, datetime.date.max)  # the day on which those are due
+    asked = {find_trade(connection, one, one.trade) for one in notes if one.question == LATE_RELEASE}
+    cancelled = TradeStatus.CANCEL_AGREED
+    return sorted(one for one in asked if outcome_table.last_status(connection, one) == cancelled)
+
+
+def _iter_unanswered(
+    connection: sqlite3.Connection, lei: str, trade: str, since: datetime.date
+) -> Iterator[Clearance]:
+    """Yield a firm's questions without an answer, including those that a later result has ended."""
+    which = "trade = ?1" if trade else "?1 = ''"
+    query = f"""SELECT note FROM clearance AS asked WHERE {which}
+        AND due >= ?2 AND addressee = ?3 AND NOT is_answer
+        AND note ->> 'question' <> '{SSI_REQUEST}' AND NOT EXISTS (
+            SELECT 1 FROM clearance WHERE topic = asked.topic AND is_answer AND upto >= asked.upto)
+        ORDER BY upto DESC, position"""  # noqa: S608 - constants
+    for (text,) in fetch_all(connection, query, plain_id(trade), since.isoformat(), lei):
+        yield CLEARANCE.validate_json(text)
 
 
 def list_possible_duplicates(connection: sqlite3.Connection, trade: str, day: datetime.date) -> list[str]:

@@ -11,9 +11,15 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.trade_names import name_trade
 from node.pipeline.settlement.records import load_instructions
-from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
+from node.pipeline.trade_notes.clearance import (
+    Clearance,
+    find_trade,
+    list_cancelled_late_trades,
+    list_open_requests,
+)
 from node.pipeline.trade_view.own_terms import role_in
 from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import ComparedFund, ComparedTrade, QueueCause, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
@@ -45,6 +51,24 @@ def list_question_items(builder: QueueItemBuilder, only: str = "") -> Iterator[Q
             compared=compared or None,
             cited=((name, earlier),) if earlier else (),
         )
+
+
+def list_cancelled_late_items(builder: QueueItemBuilder, only: str = "") -> Iterator[QueueItem]:
+    """Yield the cancelled trades whose manual instruction may still be live. only: a trade's id."""
+    connection, lei = builder.view.connection, builder.institution
+    for name in list_cancelled_late_trades(connection, lei, trade=only):
+        if (trade := read_indexed_trade(connection, name, lei)) is not None:
+            key = build_item_key("late-cancelled", trade.id)
+            yield builder.for_trade(
+                trade,
+                QueueCause.SETTLEMENT,
+                due_by_cut_off=True,
+                key=key,
+                dismissible=key,
+                group="settlement-late-cancelled",
+                title=words("late_cancelled"),
+                step=words("late_cancelled_step"),
+            )
 
 
 def list_due_questions(builder: QueueItemBuilder, trade: str = "") -> list[Clearance]:

@@ -7,7 +7,7 @@ from node.core.store.instruction_table import list_undelivered_trades
 from node.reporting.breaks.conflict_items import ConflictItems, list_trade_items
 from node.reporting.breaks.dismissals import drop_dismissed
 from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.position_items import list_question_items
+from node.reporting.breaks.position_items import list_cancelled_late_items, list_question_items
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueItem, is_holding
 from node.reporting.breaks.settlement_items import (
@@ -20,6 +20,7 @@ from node.reporting.breaks.settlement_items import (
 )
 from node.reporting.breaks.ssi_items import list_ssi_items
 from node.reporting.breaks.statement_items import list_statement_items
+from node.reporting.breaks.unproven_trades import list_held_elsewhere
 from node.reporting.breaks.unsettled_items import UnsettledItems
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
@@ -41,7 +42,9 @@ class SettlementQueue:
 
     def list_items(self, builder: QueueItemBuilder, failing: Sequence[IndexedTrade]) -> list[QueueItem]:
         """List the items of all trades. failing: those that the trade index marks."""
-        return self._collect(builder, self._conflicts.list_items(builder), failing, "")
+        held = list_held_elsewhere(builder.view, builder.institution, builder.at.date())
+        trades = {one.id: one for one in (*failing, *held)}
+        return self._collect(builder, self._conflicts.list_items(builder), [*trades.values()], "")
 
     @classmethod
     def list_trade_items(cls, builder: QueueItemBuilder, trade: IndexedTrade) -> list[QueueItem]:
@@ -65,6 +68,7 @@ class SettlementQueue:
         found = (
             *conflicts,
             *list_question_items(builder, only),
+            *list_cancelled_late_items(builder, only),
             *self._exceptions.list_items(builder, failing),
             *list_ssi_items(builder, only),
             *list_statement_items(builder, only),

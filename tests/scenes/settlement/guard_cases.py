@@ -501,6 +501,12 @@ FACTS = {
     "cancelled": _run_sql("UPDATE instruction SET standing = 'cancelled'"),
     "cancelling": _mark_cancelling,
     "replaced": _add_replacement,
+    "changed_now": lambda case: instruction_table.mark_cancelling(
+        case.store, case.reference, next(case.positions)
+    ),
+    "returned_now": lambda case: case.store.execute(
+        "UPDATE instruction SET position = ?1, latest = ?1 WHERE number = 2", (next(case.positions),)
+    ),
     "beside_changing": lambda case: _add_changing(case, "price = '1'"),
     "beside_changing_at_its_price": lambda case: _add_changing(case, "position_key = 'other'"),
     "beside_manual": _run_sql(

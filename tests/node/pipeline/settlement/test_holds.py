@@ -2,7 +2,7 @@
 
 import asyncio
 import shutil
-from datetime import date
+from datetime import date, timedelta
 from pathlib import Path
 from unittest.mock import patch
 
@@ -118,6 +118,24 @@ async def test_a_firm_that_instructs_by_other_means_sees_its_counterpartys_hold(
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
         await rest(scene)
         assert [one.title.en for one in day_of(scene.sp2, BROKER).settlement] == [HELD.partition(". ")[2]]
+        assert not scene.sp2.rows("SELECT 1 FROM clearance WHERE note ->> 'question' = 'failed_check'")
+
+
+async def test_so_does_one_at_another_provider_until_the_trade_is_amended(scene: Scene):
+    scene.sp1.clients = scene.sp1.clients[:-1]
+
+    def read_queue(at=AT) -> list[str]:
+        with viewed(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
+            return [
+                one.title.en for one in WorkQueueReader(BROKER).read(view, index, at, seconds_max=60).items
+            ]
+
+    async with running(scene):
+        await agree_unproven(scene)
+        assert (read_queue(), read_queue(AT + timedelta(days=30))) == ([HELD.partition(". ")[2]], [])
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        await rest(scene)
+        assert read_queue() == []
 
 
 async def test_a_hold_survives_a_host_that_died_before_it_could_record_it(scene: Scene):

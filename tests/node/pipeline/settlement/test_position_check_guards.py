@@ -383,6 +383,14 @@ def find_late_cause(case) -> str:
         "delayed replaced": "delayed",
         "delayed replaced sent": "",
         "delayed agreed_late": "rules",
+        "sent cancelling overdue cancel_confirmed replaced": "link",
+        "sent cancelling settlement_day cancel_confirmed replaced": "",
+        "sent overdue changed_now cancel_confirmed replaced": "",
+        "sent cancelling overdue cancel_confirmed replaced returned_now": "",
+        "sent cancelling overdue cancel_confirmed replaced sent": "",
+        "sent cancelling overdue cancel_pending replaced": "",
+        "sent cancelled overdue replaced": "",
+        "cancelling overdue withdrawal_answered replaced": "",
     }
 )
 def test_the_cause_of_a_late_release(facts, expected):

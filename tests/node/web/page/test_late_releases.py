@@ -137,6 +137,20 @@ async def test_an_amendment_does_not_end_the_question(case):
     await expect(case, INVESTOR, ["56910000", AT_10[1]])
 
 
+async def test_a_cancellation_leaves_a_reminder_for_a_firm_that_has_not_answered(case):
+    await agree_late(case)
+    await case.firms[INVESTOR].press(case.name, SEND)
+    await expect(case, INVESTOR, AT_10)
+    await case.play(cancel("broker", case.sent), answer("manager", f"X{case.sent}"))
+    [item] = await items(case, BROKER)
+    assert item["title"]["en"].startswith("This trade was cancelled before you said")
+    assert item["title"] not in [one["title"] for one in await items(case, INVESTOR)]
+    await case.firms[BROKER].clerk.post("/dismiss", item=item["key"], back="/", reason="Nobody has faxed it")
+    await case.scene.settled()
+    assert await items(case, BROKER) == []
+    await case.read_custodians()
+
+
 async def rebook(case, funds, order):
     """Cancel a trade, and agree another at a price that is one yen higher."""
     await case.play(cancel("broker", case.sent), answer("manager", f"X{case.sent}"))
