@@ -47,15 +47,16 @@ def reports_replacement(answer: CustodianAnswer) -> bool:
 def mark_replacement(answer: CustodianAnswer, *, is_requested: bool, is_replaced: bool) -> CustodianAnswer:
     """Rewrite a cancellation that leaves its instruction live, so that no release takes it for the end.
 
-    is_requested: the node has asked to cancel the instruction. is_replaced: by an earlier answer.
+    is_requested: this answer cites the node's request to cancel, or that is confirmed already.
+    is_replaced: by an earlier answer.
     """
     # After a replacement, a further cancellation may be about the original or about only one successor.
     if is_replaced or reports_replacement(answer):
         return _mark(answer)
-    # Our own request explains the cancellation, whichever code the custodian has for that.
+    # The custodian has carried out our own request, whichever code it has for that.
     if is_requested:
         return answer
-    # Nobody here has asked for it, and an unknown code may be the custodian's own for a split.
+    # An unknown code may be the custodian's own for a split, which can cross a request to cancel.
     if any(code not in CAN_STILL_SETTLE for code in _list_reasons(answer)):
         return _mark(answer)
     return answer

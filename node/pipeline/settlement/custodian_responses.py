@@ -135,9 +135,8 @@ def prepare_answer(
     elif answer.about == own:
         # The custodian may still repair a rejected instruction, so no provider may take it for dead.
         answer = replace(answer, statuses=tuple(map(as_repairable, answer.statuses)))
-    answer = mark_replacement(
-        answer, is_requested=record.is_taken_back, is_replaced=record.progress.is_replaced
-    )
+    is_requested = answer.about != own or record.standing is Standing.CANCELLED
+    answer = mark_replacement(answer, is_requested=is_requested, is_replaced=record.progress.is_replaced)
     answer = with_cancelled_part(answer, item.quantity, record.instruction.quantity)
 
     # Other providers get only the note, so a confirmation is judged here, by this custodian's profile.

@@ -125,11 +125,16 @@ async def test_an_unknown_reason_may_be_a_replacement(manager, reason, sent):
     assert manager.sent == sent
 
 
-@pytest.mark.parametrize(("reason", "sent"), [("/CUST/DONE", "NCN"), ("//CANT", "NC")])
-async def test_our_request_explains_only_an_unknown_reason(manager, reason, sent):
+@pytest.mark.parametrize(
+    ("cited", "reason", "sent"),
+    [(1, "/CUST/DONE", "NCN"), (1, "//CANT", "NC"), (0, "/CUST/SPLT", "NC"), (0, "//CANT", "NC")],
+)
+async def test_only_the_answer_to_our_request_explains_an_unknown_reason(manager, cited, reason, sent):
     await manager.play(*CORRECTED)
-    await manager.receive(0, "IPRC//CAND", reason)
+    await manager.receive(cited, ("IPRC//CAND", "CPRC//CAND")[cited], reason)
     assert manager.sent == sent
+    await (manager.record_cancellation() if sent == "NC" else manager.receive(0, "IPRC//CAND", reason))
+    assert (manager.sent, manager.list_items()) == ("NCN", [])
 
 
 @pytest.mark.parametrize(("kind", "sent"), [("CLAI", "NC"), ("TRAD", "NN")])
