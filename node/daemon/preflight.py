@@ -60,6 +60,7 @@ from node.daemon.route_tls import uses_route_tls
 from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
 from node.daemon.trial_checks import describe_new_defaults, describe_trial
 from node.onboarding.new_client.old_mappings import describe_old_drafts, describe_table_migration
+from node.operations.governance.code_validation import describe_missing_kinds
 from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
@@ -139,6 +140,8 @@ async def run_preflight(settings: NodeSettings, *, tries_all: bool = False) -> l
         return [*checks, _error("data", error)]
     ending = check_calendars(network_state.now, business_date(network))
     checks += [_warning("calendars", text) for text in ending.values()]
+    if kindless := describe_missing_kinds(network_state.now.securities):
+        checks.append(_warning("securities", kindless))
     checks += _catch_os_error("keys", _keys(settings, network_state))
     checks += await _ledger(settings, network)
     checks += _catch_os_error("clients", _clients(settings, network_state))

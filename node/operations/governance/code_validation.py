@@ -12,6 +12,7 @@ from pydantic import ValidationError
 from adapters.mapping.converter import ConversionError, RuleOptions
 from adapters.mapping.converters import CONVERTERS
 from canonical.identifiers import Instrument, LocalCode, is_japan_code
+from canonical.security import SecurityKind
 from node.consortium.network.act import (
     AdmitInstitution,
     DeclareCodes,
@@ -24,6 +25,7 @@ from node.core.rules.lint import list_rule_errors
 
 Checked = TypeVar("Checked", bound=GovernanceAct)
 
+ISINS_MAX: Final = 10  # named in one message
 _POWER: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]{2,3}")
 _ROUNDED: Final = "looks like a longer code that a spreadsheet has rounded: write all digits of the code"
 
@@ -48,10 +50,18 @@ def code_faults(act: GovernanceAct) -> Iterator[str]:
             yield from _of_institution("institution.codes", act.institution.codes)
 
 
-def list_without_kind(securities: Iterable[Security]) -> list[str]:
-    """List the ISINs that may be bills. A voted security without a kind is instructed in units."""
+def describe_missing_kinds(securities: Iterable[Security]) -> str:
+    """Name the securities that may be bills; empty if none. A listed one without a kind counts in units."""
     # Only shares and funds have a Japanese code such as 7203.
-    return [one.isin for one in securities if one.kind is None and not is_japan_code(one.japan_code or "")]
+    kindless = (one for one in securities if one.kind is None)
+    isins = [one.isin for one in kindless if not is_japan_code(_meant(one.japan_code or ""))]
+    if not isins:
+        return ""
+    more = f" and {len(isins) - ISINS_MAX:,} more" if isins[ISINS_MAX:] else ""
+    return (
+        f"no kind for {', '.join(isins[:ISINS_MAX])}{more}, so a bill would be instructed in units:"
+        f" give each security a kind, one of {', '.join(SecurityKind)}"
+    )
 
 
 def normalize_codes(act: Checked) -> Checked:
@@ -68,6 +78,8 @@ def plan_faults(network: Network) -> Iterator[str]:
     for number, one in enumerate(network.institutions, start=1):
         yield from _of_institution(f"institutions[{number}].codes", one.codes)
     yield from _of_securities(network.securities)
+    if fault := describe_missing_kinds(network.securities):
+        yield f"securities: {fault}"
     yield from _of_funds(network.funds)
     for number, relationship in enumerate(network.relationships, start=1):
         for place, text in list_rule_errors(relationship.rules):

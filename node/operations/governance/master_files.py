@@ -17,7 +17,6 @@ from pydantic import ValidationError
 from adapters.clock import current_time
 from adapters.file_errors import describe_read_error
 from canonical.rules.timetable import DEADLINES_MAX
-from canonical.security import SecurityKind
 from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind, PrivateDocument
 from node.consortium.network.act import (
     AdmitInstitution,
@@ -41,7 +40,7 @@ from node.core.base.list_files import is_list_file
 from node.core.base.toml_files import find_close_match
 from node.core.keys.identity import InstitutionIdentity
 from node.core.rules.document import read_rules_toml
-from node.operations.governance.code_validation import code_faults, list_without_kind, normalize_codes
+from node.operations.governance.code_validation import code_faults, describe_missing_kinds, normalize_codes
 from node.operations.governance.long_lists import FILE_MAX, ListAct, build_list_act, split_act
 from node.operations.governance.master_lists import MasterList, read_fund_list, read_securities
 from node.operations.governance.merger import AS_STATED, Merger
@@ -95,12 +94,8 @@ def require_kinds(path: Path, acts: Iterable[MembersAct], state: NetworkState) -
     # A member may still support another's proposal, and rename a security that is listed already.
     proposed = {one.isin for one in _iter_securities(each.act for each in state.proposals.open)}
     new = (one for one in _iter_securities(acts) if one.isin not in proposed)
-    if isins := list_without_kind(one for one in new if one.isin not in state.now.by_isin):
-        more = f" and {len(isins) - 1:,} more" if isins[1:] else ""
-        raise SetupError(
-            f"{path}: no kind for {isins[0]}{more}, so a bill would be instructed in units:"
-            f" give each new security a kind, one of {', '.join(SecurityKind)}"
-        )
+    if fault := describe_missing_kinds(one for one in new if one.isin not in state.now.by_isin):
+        raise SetupError(f"{path}: {fault}")
 
 
 def _iter_securities(acts: Iterable[object]) -> Iterator[Security]:

@@ -99,7 +99,7 @@ class CloseNetwork(WholePathNetwork):
         return build_network_plan() | {
             "replicas": 1,
             "relationships": [{"broker": BROKER.lei, "investor": one.lei} for one in self._managers],
-            "securities": [{"isin": one} for one in self._isins],
+            "securities": [{"isin": one, "kind": "share"} for one in self._isins],
             "funds": [
                 {"investor": one.lei, "account": {"code": fund.code, "scheme": "proprietary"}}
                 for one in self._managers

@@ -1,5 +1,6 @@
 """An institution's file of its own funds, as people type it."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -7,6 +8,7 @@ from openpyxl import Workbook
 from scenes.nodes.network_setup import INVESTOR, identity_of, network
 from stdnum import isin
 
+from canonical.security import SecurityKind
 from node.consortium.network.act import ACT_BYTES_MAX, DeclareFunds, ListSecurities, encode_act
 from node.consortium.network.network_file import Security, copy_network
 from node.consortium.setup.cards import SetupError
@@ -82,8 +84,10 @@ def test_a_plan_is_asked_for_the_same():
     vendors = Security(isin="JP3435000009", japan_code="6758.T")
     assert list(plan_faults(copy_network(network(), securities=(vendors,)))) == []
     strange = vendors.model_copy(update={"japan_code": "Sony"})
-    [told] = plan_faults(copy_network(network(), securities=(strange,)))
+    [told] = plan_faults(copy_network(network(), securities=(replace(strange, kind=SecurityKind.SHARE),)))
     assert told.startswith("securities[1].japan_code: Sony is not a Japanese security code: write one such")
+    [told] = plan_faults(copy_network(network(), securities=(Security(isin="US0378331005"),)))
+    assert told.startswith("securities: no kind for US0378331005, so a bill would be instructed in units")
 
 
 def test_a_code_as_vendors_write_it_is_taken_as_messages_have_it(tmp_path: Path):
