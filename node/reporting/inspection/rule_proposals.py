@@ -11,7 +11,9 @@ from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.mandates import StaffRecord
 from node.consortium.network_state.proposals import Proposal
 from node.consortium.network_state.rules_history import RulesUnavailableError, matches_agreement
+from node.core.rules.description import format_rate
 from node.core.rules.document import RulesDocument
+from node.core.rules.lint import COMMISSION_RATE_MAX
 from node.core.rules.mandate import MandateBounds, MandateError
 from node.core.store.archive_table import count_entries
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
@@ -199,6 +201,11 @@ def measure_signature(
         raise MandateError(CodedText("mandate_unreadable")) from error
     if excess := state.mandates.find_excess(institution, uses, start, today):
         raise MandateError(excess)
+    # A mandate's own bounds cannot change, as the ledger's replay depends on them. So this limit is here.
+    tariffs = document.rules.commission.tariffs if uses.future_tariffs and document.rules.commission else ()
+    if (rate := max((band.rate for one in tariffs for band in one.bands), default=0)) > COMMISSION_RATE_MAX:
+        rates = {"rate": format_rate(rate), "bound": format_rate(COMMISSION_RATE_MAX)}
+        raise MandateError(CodedText("mandate_high_rate", **rates))
     return uses
 
 

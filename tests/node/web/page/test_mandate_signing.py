@@ -223,8 +223,18 @@ async def test_the_review_of_a_future_tariff_offers_signing(sides: Sides):
     }
     past = await browser.post(editor, **form, since=str(SINCE - timedelta(days=60)))
     assert "cannot change the tariff" in past.text
+    mistyped = await browser.post(editor, **form | {"1.rate": "8%"}, since=str(SINCE))
+    assert "that staff may sign" in mistyped.text
+    assert (
+        "that staff may sign"
+        not in (await browser.post(editor, **form | {"1.rate": "3%"}, since=str(SINCE))).text
+    )
     review = await browser.post(editor, **form, since=str(SINCE))
     [document] = re.findall('name="document" value="(.*?)"', review.text)
+    refused = await ask(
+        sides, "tanaka", "sign rules", document=html.unescape(document).replace("0.0008", "0.08")
+    )
+    assert (refused.status, "that staff may sign" in refused.more["reason"]) == ("changed", True)
     assert await sign_at_both(sides, html.unescape(document)) == ["proposed", "done"]
 
 
