@@ -20,6 +20,7 @@ from canonical.release.parties import (
 )
 from canonical.release.places import check_place
 from canonical.settlement.agreed import AgreedFund
+from canonical.settlement.approved_details import list_fitting
 from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Standing, list_changes
@@ -37,12 +38,14 @@ from node.pipeline.settlement.holds import awaits_release
 from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, was_sent
 from node.pipeline.settlement.ssi_enrichment import (
+    describe_traded,
     enrich_instruction,
     find_disclosed,
     is_with_guest,
     may_be_settled_manually,
 )
-from node.pipeline.ssis.ssi import has_ssis
+from node.pipeline.ssis.ssi import find_ssis, has_ssis
+from node.pipeline.ssis.ssi_routing import find_approved_bank
 
 
 def check_parties(
@@ -70,7 +73,26 @@ def check_parties(
     keeps_ssis = instruction.own is None and has_ssis(connection, instruction.owner.lei or "")
     for custodian in custodians:
         findings += check_receiver(instruction, custodian.recipient, has_ssis=keeps_ssis)
+    # Any other finding needs a correction or an SSI too, which may end this one.
+    if not findings and _is_bank_unapproved(connection, instruction, custodians):
+        findings.append(build_finding("no_ssi", Supplier(instruction.role.value)))
     return list(dict.fromkeys(findings))
+
+
+def _is_bank_unapproved(
+    connection: sqlite3.Connection, instruction: SettlementInstruction, custodians: Sequence[Client]
+) -> bool:
+    """Return whether a message alone would choose the bank that receives an instruction."""
+    lei = instruction.owner.lei or ""
+    # The custodian's file or mapping names the receiver.
+    if all(one.recipient.bic or not one.recipient.needs_bic for one in custodians):
+        return False
+    # A firm without any SSIs has only its messages.
+    if find_approved_bank(connection, instruction) or not has_ssis(connection, lei):
+        return False
+    # A message that contradicts the SSI for its trade has its own hold, which a second person can end.
+    book = find_ssis(connection, lei, instruction.account.code)
+    return not any(one.own for one in list_fitting(book, describe_traded(instruction)))
 
 
 def _check_disclosed(

@@ -344,10 +344,14 @@ def choose_ssi(
 
     book: the SSIs that may apply to its fund. claimed_place: the place that the counterparty states.
     """
+    return choose_by_terms(book, due.terms, describe_traded(due), claimed_place)
+
+
+def describe_traded(due: SettlementInstruction) -> Traded:
+    """Return the attributes of an instruction that select its SSI."""
     isin, settles = due.terms.instrument.isin, due.terms.settlement_date
     currency, place = due.trade_net.currency, due.own_depository
-    traded = Traded(due.account.code, currency, isin, place, settles, due.settlement_currency)
-    return choose_by_terms(book, due.terms, traded, claimed_place)
+    return Traded(due.account.code, currency, isin, place, settles, due.settlement_currency)
 
 
 def with_accounts(

@@ -1,6 +1,7 @@
 """The details that a depository needs, and SSIs that are outdated or were guessed, clause by clause."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.settlement.guard_cases import BANK, TRADE_DATE, custodian, given, rows, side, ssi, unproven
@@ -8,6 +9,7 @@ from scenes.trading.trades import message, submission
 
 from canonical.identifiers import Instrument
 from canonical.message import Role
+from canonical.release.parties import UNDISCLOSED, Recipient
 from canonical.settlement.annotations import (
     Annotation,
     AnnotationKind,
@@ -68,6 +70,34 @@ def test_an_instruction_has_the_details_that_both_sides_know(facts, answered, ex
     fund = replace(case.fund, answered={Role.INVESTOR: side(answered)})
     findings = check_parties(case.store, fund, case.new, [custodian()])
     assert [each.text_code.removeprefix("release_") for each in findings] == expected.split()
+
+
+@rows(
+    "ssis, bic, expected",
+    {
+        "an SSI for another fund": ([ssi(account="F2")], None, "no_ssi"),
+        "one for another market": ([ssi("agent=OTHRUS33", market="US")], None, "no_ssi"),
+        "one without parties": ([ssi(""), ssi(account="F2")], None, "no_ssi"),
+        "that market has the same bank": ([ssi(market="US")], None, ""),
+        "a contradicted SSI has its own hold": ([ssi("agent=OTHRJPJT")], None, ""),
+        "the file names the bank": ([ssi(account="F2")], BANK, ""),
+        "the firm keeps no SSIs": ([], None, ""),
+    },
+)
+def test_a_message_alone_chooses_no_bank(ssis, bic, expected):
+    case = given("no_ssis")
+    if ssis:
+        case.approve(INVESTOR, *ssis)
+    findings = check_parties(case.store, None, case.new, [custodian(bic=bic)])
+    assert [each.code for each in findings] == expected.split()
+
+
+def test_nor_does_it_where_the_mapping_names_the_receiver_or_another_finding_comes_first():
+    case = given("no_ssis other_funds_ssi")
+    fixed = SimpleNamespace(recipient=Recipient("custodian", needs_bic=False))
+    assert check_parties(case.store, None, case.new, [fixed]) == []
+    case.add("wrong_account")
+    assert check_parties(case.store, case.fund, case.new, [custodian()]) == [UNDISCLOSED]
 
 
 @rows(
