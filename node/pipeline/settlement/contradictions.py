@@ -5,7 +5,7 @@ example, a fund's SSI gets a new account on Tuesday. Monday's instruction stays 
 """
 
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -45,13 +45,19 @@ _CONTRADICTED: Final = """
 """
 
 
-def has_outdated_ssi(connection: sqlite3.Connection, instruction: SettlementInstruction, source: str) -> bool:
+def has_outdated_ssi(
+    connection: sqlite3.Connection,
+    instruction: SettlementInstruction,
+    source: str,
+    book: Sequence[StandingDetail] = (),
+) -> bool:
     """Return whether an instruction contradicts an SSI of its owner that has changed since its message.
 
     source: the digest of the latest message in which the owner states its own details.
+    book: the fund's present SSIs, if the caller has loaded them.
     """
     lei = instruction.owner.lei or ""
-    book = find_ssis(connection, lei, instruction.account.code)
+    book = book or find_ssis(connection, lei, instruction.account.code)
     # Without any SSI there is nothing to compare with, and the message's details are used as they are.
     if not book:
         return False

@@ -81,6 +81,9 @@ _OVERDUE: Final = """SELECT MAX(answered.position) FROM instruction CROSS JOIN c
     ON answered.institution = ?1 AND about = taken_back
     WHERE instruction.institution = ?1 AND trade = ?2 AND instr(answer, ?3)"""
 _WITHDRAWN: Final = "SELECT MAX(position) FROM custodian_answer WHERE institution = ? AND about = ?"
+_ANSWERED: Final = """SELECT 1 FROM instruction CROSS JOIN custodian_answer AS answered
+    ON answered.institution = ?1 AND about IN (instruction.reference, taken_back)
+    WHERE instruction.institution = ?1 AND trade = ?2 LIMIT 1"""
 _CANCELLED: Final = f"""SELECT account, number, latest, (SELECT MAX(answered.position)
         FROM custodian_answer AS answered
         WHERE answered.institution = ?1 AND about IN (instruction.reference, taken_back))
@@ -201,6 +204,11 @@ def _find_late_link(
 ) -> int | None:
     """Return the position at which a fund's wait for its custodian has last ended too late, if any."""
     lei, today = new.owner.lei or "", find_market_day(network, new, epoch_microseconds())
+    # Each such wait ends with an answer, which the first instructions of a trade do not have.
+    if not fetch_all(
+        connection, declare(_ANSWERED, "custodian_answer instruction", text=2), lei, result.trade
+    ):
+        return None
     late = (
         _find_overdue(connection, result.trade, lei),
         *_iter_outlasted(connection, network, result, new, today),

@@ -24,6 +24,8 @@ from canonical.settlement.approved_details import list_fitting
 from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Standing, list_changes
+from canonical.settlement.participants import find_custodian, is_among
+from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network.network_file import Network
 from node.core.store import instruction_table
 from node.pipeline.clients.client import Client
@@ -45,7 +47,6 @@ from node.pipeline.settlement.ssi_enrichment import (
     may_be_settled_manually,
 )
 from node.pipeline.ssis.ssi import find_ssis, has_ssis
-from node.pipeline.ssis.ssi_routing import find_approved_bank
 
 
 def check_parties(
@@ -59,40 +60,46 @@ def check_parties(
     fund: None if its messages are not available. custodians: the clients that would get the instruction.
     Each finding is listed once.
     """
-    findings = list[Finding]()
+    findings, lei = list[Finding](), instruction.owner.lei or ""
+    # Details that no message states are those of an SSI.
+    is_stated = fund is not None and instruction.role in fund.stated_in
+    book = find_ssis(connection, lei, instruction.account.code) if is_stated else []
     if fund is not None:
         # A party or condition that either side has stated must not get lost on the way to the custodian.
         findings += check_annotations(instruction, fund.annotations)
-        findings += _check_own_ssi(connection, fund, instruction)
+        findings += _check_own_ssi(connection, fund, instruction, book)
         # A guest's place and details are those of its SSI, which `check_guest_details` compares.
         if not is_with_guest(instruction):
             findings += check_place(instruction, fund)
             findings += _check_disclosed(connection, fund, instruction)
 
     # If the owner keeps SSIs, a fund without any details was overlooked.
-    keeps_ssis = instruction.own is None and has_ssis(connection, instruction.owner.lei or "")
+    keeps_ssis = instruction.own is None and has_ssis(connection, lei)
     for custodian in custodians:
         findings += check_receiver(instruction, custodian.recipient, has_ssis=keeps_ssis)
     # Any other finding needs a correction or an SSI too, which may end this one.
-    if not findings and _is_bank_unapproved(connection, instruction, custodians):
+    if is_stated and not findings and _is_bank_unapproved(connection, instruction, custodians, book):
         findings.append(build_finding("no_ssi", Supplier(instruction.role.value)))
     return list(dict.fromkeys(findings))
 
 
 def _is_bank_unapproved(
-    connection: sqlite3.Connection, instruction: SettlementInstruction, custodians: Sequence[Client]
+    connection: sqlite3.Connection,
+    instruction: SettlementInstruction,
+    custodians: Sequence[Client],
+    book: Sequence[StandingDetail],
 ) -> bool:
-    """Return whether a message alone would choose the bank that receives an instruction."""
-    lei = instruction.owner.lei or ""
+    """Return whether a message alone would choose an instruction's receiver. book: its fund's SSIs."""
     # The custodian's file or mapping names the receiver.
     if all(one.recipient.bic or not one.recipient.needs_bic for one in custodians):
         return False
-    # A firm without any SSIs has only its messages.
-    if find_approved_bank(connection, instruction) or not has_ssis(connection, lei):
+    if is_among(find_custodian(instruction.own) or "", (find_custodian(one.own) for one in book)):
         return False
     # A message that contradicts the SSI for its trade has its own hold, which a second person can end.
-    book = find_ssis(connection, lei, instruction.account.code)
-    return not any(one.own for one in list_fitting(book, describe_traded(instruction)))
+    if any(one.own for one in list_fitting(book, describe_traded(instruction))):
+        return False
+    # A firm without any SSIs has only its messages.
+    return has_ssis(connection, instruction.owner.lei or "")
 
 
 def _check_disclosed(
@@ -110,13 +117,16 @@ def _check_disclosed(
 
 
 def _check_own_ssi(
-    connection: sqlite3.Connection, fund: AgreedFund, instruction: SettlementInstruction
+    connection: sqlite3.Connection,
+    fund: AgreedFund,
+    instruction: SettlementInstruction,
+    book: Sequence[StandingDetail],
 ) -> Iterator[Finding]:
     """Yield a finding if the owner's SSI is no longer the one that it has given the counterparty."""
     owner = Supplier(instruction.role.value)
     # A changed SSI does not rewrite the owner's message, so the instruction would go to the former account.
     source = fund.stated_in.get(instruction.role)
-    if source is not None and has_outdated_ssi(connection, instruction, source):
+    if source is not None and has_outdated_ssi(connection, instruction, source, book):
         yield build_finding(OUTDATED_SSI, owner)
     # The counterparty instructs with the SSI in the owner's affirmation or consent. If this instruction has
     # other details, the two would not match at the depository.

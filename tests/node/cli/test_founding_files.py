@@ -7,6 +7,9 @@ import pytest
 from scenes.nodes.running_node import yakujo
 
 from node.consortium.setup.cards import load_card
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.trial import FIRST_PORT, create_single_node, trial_ledger_settings
 
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 
@@ -39,3 +42,10 @@ def test_check_warns_of_the_examples_bic_unless_init_was_given_one(tmp_path: Pat
     assert "provider_bic" not in second
     assert "the example's firms" in second
     assert tomllib.loads((two / "node.toml").read_text())["provider_bic"] == "SPBBJPJT"
+
+
+def test_check_names_a_listed_security_that_may_be_a_bill(tmp_path: Path):
+    plan = tomllib.loads((shared_folder("conf") / "plan.toml").read_text(encoding="utf-8"))
+    plan["securities"].append({"isin": "US0378331005"})
+    create_single_node(tmp_path, plan, NodeSettings(sp="sp1", ledger=trial_ledger_settings(FIRST_PORT)))
+    assert "no kind for US0378331005, so" in yakujo("check", "--json", tmp_path).stdout

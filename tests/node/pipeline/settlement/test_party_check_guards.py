@@ -72,6 +72,11 @@ def test_an_instruction_has_the_details_that_both_sides_know(facts, answered, ex
     assert [each.text_code.removeprefix("release_") for each in findings] == expected.split()
 
 
+def state_own_details(case):
+    """Return the case's fund as if a message after all SSIs had stated the manager's details."""
+    return replace(case.fund, stated_in={Role.INVESTOR: "later"})
+
+
 @rows(
     "ssis, bic, expected",
     {
@@ -88,16 +93,17 @@ def test_a_message_alone_chooses_no_bank(ssis, bic, expected):
     case = given("no_ssis")
     if ssis:
         case.approve(INVESTOR, *ssis)
-    findings = check_parties(case.store, None, case.new, [custodian(bic=bic)])
+    findings = check_parties(case.store, state_own_details(case), case.new, [custodian(bic=bic)])
     assert [each.code for each in findings] == expected.split()
 
 
-def test_nor_does_it_where_the_mapping_names_the_receiver_or_another_finding_comes_first():
+def test_the_bank_needs_no_approval_if_no_message_chooses_it_or_another_finding_comes_first():
     case = given("no_ssis other_funds_ssi")
     fixed = SimpleNamespace(recipient=Recipient("custodian", needs_bic=False))
-    assert check_parties(case.store, None, case.new, [fixed]) == []
+    assert check_parties(case.store, state_own_details(case), case.new, [fixed]) == []
+    assert check_parties(case.store, replace(case.fund, stated_in={}), case.new, [custodian()]) == []
     case.add("wrong_account")
-    assert check_parties(case.store, case.fund, case.new, [custodian()]) == [UNDISCLOSED]
+    assert check_parties(case.store, state_own_details(case), case.new, [custodian()]) == [UNDISCLOSED]
 
 
 @rows(
