@@ -203,8 +203,8 @@ def measure_signature(
         raise MandateError(excess)
     # A mandate's own bounds cannot change, as the ledger's replay depends on them. So this limit is here.
     tariffs = document.rules.commission.tariffs if uses.future_tariffs and document.rules.commission else ()
-    if (rate := max((band.rate for one in tariffs for band in one.bands), default=0)) > COMMISSION_RATE_MAX:
-        rates = {"rate": format_rate(rate), "bound": format_rate(COMMISSION_RATE_MAX)}
+    if high := [band.rate for one in tariffs for band in one.bands if band.rate > COMMISSION_RATE_MAX]:
+        rates = {"rate": format_rate(high[0]), "bound": format_rate(COMMISSION_RATE_MAX)}
         raise MandateError(CodedText("mandate_high_rate", **rates))
     return uses
 
