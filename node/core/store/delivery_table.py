@@ -159,6 +159,13 @@ def keep_back(connection: sqlite3.Connection, ids: Iterable[str]) -> None:
     connection.executemany(declare(query, "delivery", text=1), [(one,) for one in ids])
 
 
+def find_copied_results(connection: sqlite3.Connection, numbers: Sequence[int]) -> dict[int, str]:
+    """Return the id of the result behind each of some deliveries that is a copy of one."""
+    query = """SELECT number, outcome FROM json_each(?) CROSS JOIN delivery ON number = value
+        WHERE kind = 'copy' AND outcome <> '' """
+    return dict(fetch_all(connection, declare(query, "delivery"), json.dumps(numbers)))
+
+
 def list_waiting_copies(connection: sqlite3.Connection, client: str, outcome: str) -> list[str]:
     """List the ids of a client's waiting copies of one result, without instructions."""
     query = """SELECT id FROM delivery WHERE client = ? AND delivered IS NULL AND +outcome = ?

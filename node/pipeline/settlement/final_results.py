@@ -31,6 +31,12 @@ def last_final_result(connection: sqlite3.Connection, trade: str) -> Result | No
     return None
 
 
+def find_result(connection: sqlite3.Connection, result_id: str) -> Result | None:
+    """Return the result with an id; None if its day is destroyed."""
+    found = outcome_table.find_text(connection, result_id)
+    return _parse_result(found[1]) if found else None
+
+
 @lru_cache(maxsize=4)  # custodians answer fund by fund, and each answer needs the whole trade's result
 def _parse_result(text: str) -> Result:
     return Result.model_validate_json(text)

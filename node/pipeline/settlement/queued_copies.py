@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from canonical.contracts.facade import change_key
 from canonical.message import Role
-from canonical.result import Result, TradeStatus
+from canonical.result import TradeStatus
 from node.core.store import delivery_table, outcome_table
 from node.core.store.journal_table import name_deal, read_summary
 from node.pipeline.outbound.attempt import SendAttempt
@@ -20,7 +20,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.kept_copies import KeptCopies, end_kept, find_kept, iter_kept, save_kept
 from node.pipeline.outbound.third_party import is_agreed_by_both
 from node.pipeline.settlement.conflicts import ConflictReader
-from node.pipeline.settlement.final_results import last_final_result
+from node.pipeline.settlement.final_results import find_result, last_final_result
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.trade_notes.clearance import count_answers
 
@@ -36,13 +36,13 @@ class CopyReview:
     def keep_back(self, connection: sqlite3.Connection, batch: Sequence[SendAttempt]) -> bool:
         """Take the copies that must wait out of one client's queue; return whether the queue has changed."""
         client, by_outcome = batch[0].client, dict[str, dict[str, bool]]()
-        for attempt in batch:
-            for row in attempt.rows if attempt.is_copy else ():
-                if (keys := delivery_table.find(connection, row.id)) is not None and keys.outcome:
-                    by_outcome.setdefault(keys.outcome, {})[row.id] = bool(attempt.copies)
+        rows = [(row, bool(one.copies)) for one in batch if one.is_copy for row in one.rows]
+        outcomes = delivery_table.find_copied_results(connection, [row.number for row, _ in rows])
+        for row, may_be_known in (one for one in rows if one[0].number in outcomes):
+            by_outcome.setdefault(outcomes[row.number], {})[row.id] = may_be_known
         firm, waiting = client.institution.lei, dict[str, KeptCopies]()
         for outcome, copies in by_outcome.items():
-            if not isinstance(result := outcome_table.find(connection, outcome), Result):
+            if (result := find_result(connection, outcome)) is None:
                 continue
             kept = waiting.get(result.trade) or find_kept(connection, client.name, result.trade)
             if kept is None and is_agreed_by_both(result):

@@ -28,7 +28,7 @@ from adapters.link import DeliveryInDoubtError
 from node.core.base.requests import queue_request
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind, SealedEntry, decode_entry
-from node.daemon.operator_commands import ARRIVED, DISMISS, OperatorCommand
+from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, DISMISS, OperatorCommand
 from node.operations.recovery.restore import restore_store
 from node.pipeline.match_workers.recording_connection import RecordingConnection
 from node.pipeline.replica import lookahead, replica
@@ -108,6 +108,10 @@ async def test_a_restore_repeats_only_the_unanswered_marked_and_to_the_same_cust
         await scene.settled()
         await restore(scene, first=["F2"], second=["F1"])
         await rest(scene)
+        # Its fund has moved since, so a person decides.
+        assert received(node, "first") == [NEW, CANCEL, NEW]
+        command(node, DELIVER_AGAIN, client="first", reference=last_reference(node, "first"))
+        await until(lambda: REPEATED in received(node, "first"))
         assert (received(node, "first"), received(node, "second")) == ([NEW, CANCEL, NEW, REPEATED], [NEW])
 
 
@@ -179,10 +183,10 @@ async def amended_in_transit(folder: Path, *, is_tried: bool = False) -> AsyncIt
         assert scene.sp2.alarms() == scene.sp3.alarms() == {}
 
 
-async def test_a_cancellation_waits_until_the_other_provider_has_delivered(tmp_path: Path):
+async def test_a_cancellation_waits_until_the_other_provider_has_given_up_its_copy(tmp_path: Path):
     async with amended_in_transit(tmp_path, is_tried=True) as (scene, _):
         pass
-    assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([f"{NEW} PDE"], [CANCEL])
+    assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([], [CANCEL])
 
 
 async def test_one_provider_withdraws_an_untaken_instruction_and_the_other_replaces_it(tmp_path: Path):
