@@ -251,6 +251,7 @@ SETTINGS: Final = {
     "renamed clients": Setting("core.store.bundle_files", is_local=True),
     "client starts": Setting("pipeline.history.client_starts", is_local=True),
     "copy scope/": Setting("pipeline.outbound.copy_scopes", is_local=True),
+    "kept copies/": Setting("pipeline.outbound.kept_copies", is_local=True),
     "abandoned messages": Setting("pipeline.history.message_state", is_local=True),
     "waited/": Setting("pipeline.history.waiting_messages", is_local=True),
     "destroyed message/": Setting("pipeline.history.destroyed_messages", is_local=True),
