@@ -174,9 +174,9 @@ def list_waiting_copies(connection: sqlite3.Connection, client: str, outcome: st
 
 
 def release_kept(connection: sqlite3.Connection, ids: Iterable[str]) -> None:
-    """Put those deliveries at the end of their queue, in order. A former standby may count them as sent."""
+    """Put held-back deliveries at the end of their queue, in this order."""
     query = f"""UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
-        WHERE id = ? AND sealed_key IS NULL AND status <> '{WITHDRAWN}'"""  # noqa: S608 - a constant
+        WHERE id = ? AND {HELD_BACK} AND sealed_key IS NULL AND status <> '{WITHDRAWN}'"""  # noqa: S608 - constants
     connection.executemany(declare(query, "delivery", text=1), [(one,) for one in ids])
 
 
