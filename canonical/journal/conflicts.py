@@ -240,7 +240,9 @@ class _TradeCheck:
 
     def _check_departed(self, fund: TradeFund, own: Sequence[StatedLine], cause: Cause) -> Iterator[Conflict]:
         """Yield the line in force from which a system's affirmation or consent has departed."""
-        if self._is_investor and own and (by := find_departure(self._lines, fund, own)):
+        by = find_departure(self._lines, fund, own) if own else None
+        # An affirmation is always the investor's.
+        if by is not None and (self._is_investor or not by.agreed.affirmed_at):
             found = self._describe(fund, own[-1], cause, Effect.HOLD)
             yield found._replace(position=max(found.position, by.revision.position))
 

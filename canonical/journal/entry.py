@@ -30,8 +30,8 @@ from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Side, Terms
 from canonical.trade_ids import plain_id
 
-CONSENTS: Final = (Kind.BLOCK_RESPONSE, Kind.CHANGE_RESPONSE)
-"""The investor's responses, other than an affirmation, that make amended figures its own."""
+CONSENTS: Final = (Kind.BLOCK_RESPONSE, Kind.CHANGE_RESPONSE, Kind.ALLOCATION_RESPONSE)
+"""The responses, other than an affirmation, that make amended figures a firm's own."""
 _SOURCE_CHARACTERS: Final = 16
 _AVERAGE_DECIMALS: Final = 12
 
@@ -93,7 +93,7 @@ class AgreedLine(NamedTuple):
     """An agreed fund. origin: the source of the message with its figures.
 
     acceptance, affirmed_at: the mark and position of the investor's last affirmation, if there is one.
-    A consent that may be no decision has only the mark.
+    Either firm's consent that may be no decision has only the mark.
     """
 
     line: Line

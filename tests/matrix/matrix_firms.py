@@ -48,9 +48,12 @@ def list_pairs(cells):
 
 
 def list_deliberate(cells):
-    """List the managers that accept other figures than their own, and send no new allocation."""
-    consenting = (one for one in cells if one.m_way == "ack" and one.change not in ("none", "bust"))
-    return sorted({MANAGERS[one.manager][0] for one in consenting if states(MANAGERS[one.manager])})
+    """List the firms that accept other figures than their own, and do not state them."""
+    changed = [one for one in cells if one.change not in ("none", "bust")]
+    managers = {
+        MANAGERS[one.manager][0] for one in changed if one.m_way == "ack" and states(MANAGERS[one.manager])
+    }
+    return sorted(managers | {BROKERS[one.broker][0] for one in changed if one.b_way == "ack"})
 
 
 def choose_rules(broker, manager):

@@ -215,10 +215,12 @@ class _RowBuilder:
         return revision
 
     def _read_consents(self, record: AgreedTrade) -> Iterator[tuple[str, Acceptance]]:
-        """Yield digest and mark of the investor's consents. An unmarked explicit one is a decision."""
+        """Yield digest and mark of both firms' consents. An unmarked explicit one is a decision."""
         named = (one for part in record.parts for one in part.sources if one.kind in CONSENTS)
-        for raw, kind in dict.fromkeys((one.raw, one.kind) for one in named if one.author is Role.INVESTOR):
-            messages = (one for _, each in self._load_investors(raw) for one in each.messages)
+        for raw, kind, author in dict.fromkeys((one.raw, one.kind, one.author) for one in named):
+            sender = self._parties[author is Role.INVESTOR]
+            sent = decrypted_table.submissions_by(self._connection, raw, sender, accepted=True)
+            messages = (one for _, each in sent for one in each.messages)
             for mark in (read_acceptance(one) for one in messages if one.kind is kind):
                 if kind is Kind.BLOCK_RESPONSE or mark is Acceptance.AUTOMATIC:
                     yield raw, mark

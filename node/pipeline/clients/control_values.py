@@ -6,6 +6,7 @@ node.pipeline.settlement.order_budget adds up an order's trades.
 """
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal
@@ -19,10 +20,12 @@ from adapters.mapping.multipart import read_parts
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
 from canonical.amounts import total
-from canonical.message import AllocationResponse, BlockResponse, Cancellation, Message
+from canonical.as_stated import CommissionBasis
+from canonical.message import AllocationInstruction, AllocationResponse, BlockResponse, Cancellation, Message
 from canonical.trade import Side
+from node.pipeline.terms.as_stated import read_commissions
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.pipeline.terms.partial_amounts import LONE_NETS
+from node.pipeline.terms.partial_amounts import LONE_NETS, read_lone_commission
 from node.pipeline.terms.security_lookup import get_currency
 from node.pipeline.terms.stated_codes import list_stated_codes
 
@@ -45,6 +48,7 @@ class ControlValues(BaseModel, frozen=True):
     unknown_security: the code in a bust, if it identifies no security.
     nets: an allocation's lone net amounts, by fund. quantities: those to which a table's nets belong.
     order_size: the quantity of the order that an allocation books.
+    commissions: quantity and commission of each fund of an allocation without full amounts.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
     """
 
@@ -59,6 +63,7 @@ class ControlValues(BaseModel, frozen=True):
     unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
     quantities: dict[str, Decimal] = {}
+    commissions: dict[str, tuple[Decimal, Decimal]] = {}
     order_size: Decimal | None = None
     listed: tuple[str, ...] = ()
     criticised: tuple[str, ...] = ()
@@ -156,7 +161,34 @@ def _read_statement(
         related = tuple(one for one in _list_references(mapping, parts, RELATED) if one != first.reference)
     codes = (one.account.code for one in getattr(first, "allocations", ()))
     nets = dict(_add_nets(zip(codes, document.get(LONE_NETS, ()), strict=False)))
-    return ControlValues(cited=cited, related=related, nets=nets) if cited or related or nets else _NONE
+    commissions = (
+        _read_commissions(parts, document, first) if isinstance(first, AllocationInstruction) else {}
+    )
+    if not (cited or related or nets or commissions):
+        return _NONE
+    return ControlValues(cited=cited, related=related, nets=nets, commissions=commissions)
+
+
+def _read_commissions(
+    parts: Sequence[NativeMessage], document: Tree, allocation: AllocationInstruction
+) -> dict[str, tuple[Decimal, Decimal]]:
+    """Read the commissions that an allocation states as amounts or for each share, without full amounts."""
+    if document.get("funds"):
+        return {}
+    currency = allocation.block.price.currency
+    lone = (read_lone_commission(part, currency) for part in parts)
+    stated = (
+        zip(allocation.allocations, lone, strict=True) if len(parts) == len(allocation.allocations) else ()
+    )
+    found = [(one.account.code, one.quantity, amount) for one, amount in stated if amount]
+    for one in read_commissions([part.fields for part in parts], allocation):
+        is_comparable = one.basis in (CommissionBasis.AMOUNT, CommissionBasis.PER_UNIT)
+        if is_comparable and one.value and one.currency in (None, currency):
+            factor = one.quantity if one.basis is CommissionBasis.PER_UNIT else 1
+            found.append((one.account.code, one.quantity, one.value * factor))
+    # A fund's parts at several prices may be confirmed in other parts.
+    counts = Counter(one.account.code for one in allocation.allocations)
+    return {code: (quantity, amount) for code, quantity, amount in found if counts[code] == 1}
 
 
 def _list_references(mapping: MappingFile, parts: Sequence[NativeMessage], place: str) -> list[str]:

@@ -325,14 +325,14 @@ def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
 
 
 def _find_changed_in_place(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
-    """Find a trade with the rows' shares that their file has dropped, although it repeats others of its file.
+    """Find a trade of the rows' quantity that their file has dropped, while it repeats others beside it.
 
     The later file states the total, so the rows are that trade at other figures, and no further one.
     """
     # Beyond that limit, the file may list the trade without the rows knowing it.
     if not rows.neighbours or rows.is_change or len(rows.siblings) >= SIBLINGS_MAX - 1:
         return []
-    equal = _without_siblings(sent, rows, sent.list_equal_shares(rows.figures))
+    equal = _without_siblings(sent, rows, sent.list_equal_quantity(rows.figures))
     return [
         one
         for one in equal

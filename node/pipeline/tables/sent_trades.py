@@ -197,8 +197,8 @@ class SentTrades:
         current = (one for one in map(self.follow, candidates) if one and wanted(one.figures))
         return list({one.reference: one for one in current}.values())
 
-    def list_equal_shares(self, figures: TradeFigures) -> list[SentTrade]:
-        """List the current versions of the trades on the ledger with some figures' shares, at any price."""
+    def list_equal_quantity(self, figures: TradeFigures) -> list[SentTrade]:
+        """List the current versions of the trades on the ledger with some figures' quantity, at any price."""
         if figures.trade_date is None or figures.quantity is None:
             return []
         sides = find_sides_of_quantity(
@@ -206,7 +206,11 @@ class SentTrades:
         )
         stored = (self.read(self._list_in_force(one)) for one in sides if one.role is self.own.role)
         current = (self.follow(one) for one in stored if one)
-        return [one for one in current if one and figures.has_shares_of(one.figures)]
+        return [
+            one
+            for one in current
+            if one and not figures.has_other_ids(one.figures) and one.figures.quantity == figures.quantity
+        ]
 
     def _locate(self, figures: TradeFigures, day: date) -> tuple[tuple[str, str], Terms]:
         """Return broker and investor, and the terms by which the matching indexes some figures' trades."""

@@ -1,6 +1,6 @@
 """Note a sender's symbol, security code and preliminary commissions, and give them to the copies' mappings.
 
-None of them is compared or instructed. So a value that cannot be passed on safely is left out, and never
+None of them is matched or instructed. So a value that cannot be passed on safely is left out, and never
 rejects the message.
 """
 
@@ -44,7 +44,7 @@ def note_as_stated(
             directory, tagged[0] if tagged else {}, mapped.document.get(OWN_CODE, ""), message
         )
         if is_preliminary and isinstance(message, AllocationInstruction):
-            commissions = tuple(_read_commissions(tagged, message))
+            commissions = tuple(read_commissions(tagged, message))
             if commissions and _may_show_amounts(directory, message):
                 found["commissions"] = commissions
         stated = AsStated(**found) if found else None
@@ -75,7 +75,7 @@ def _read_names(directory: MasterDataIndex, fields: Tree, own_code: str, message
     return found
 
 
-def _read_commissions(
+def read_commissions(
     parts: Sequence[Tree], message: AllocationInstruction
 ) -> Iterator[PreliminaryCommission]:
     """Yield the commissions of the accounts (78), which the allocations follow in order."""

@@ -1,11 +1,13 @@
 """Recognise an MT514 that states too few amounts to compare. An omitted charge must not count as zero."""
 
-from decimal import localcontext
+from contextlib import suppress
+from decimal import Decimal, localcontext
 from typing import Final
 
+from adapters.format import NativeMessage
 from adapters.mapping.inheritance import WITHOUT_AMOUNTS
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import Tree
+from adapters.mapping.paths import Tree, find, parse_path
 from adapters.mapping.rules import MappingFile
 from canonical.problems import Rule
 from canonical.release.arithmetic import CONTEXT
@@ -41,3 +43,13 @@ def _is_partial(figures: MappedFigures) -> bool:
         return True
     with localcontext(CONTEXT):
         return figures.is_usable and abs(figures.gross_from_net - figures.gross) >= figures.unit
+
+
+def read_lone_commission(part: NativeMessage, currency: str) -> Decimal | None:
+    """Read an MT514's only commission, if it is in a currency."""
+    found = [one for _, one in find(part.fields, parse_path("SETDET/AMT/19EXEC")) if isinstance(one, dict)]
+    if len(found) != 1 or found[0].get("currency") != currency:
+        return None
+    with suppress(ArithmeticError):
+        return Decimal(str(found[0].get("amount")))
+    return None

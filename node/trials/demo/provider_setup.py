@@ -131,8 +131,7 @@ def build_client_settings(firm: DemoFirm, provider: DemoProvider) -> dict[str, A
     settings["unknown_code_wait_seconds"] = 0  # the day's mistyped codes are rejected at once
     if mappings := _MAPPINGS.get(firm.format, firm.format):
         settings["mappings"] = mappings
-    if firm.lei != BROKER.lei:  # the scripted asset managers accept only what their stories intend
-        settings["affirmations"] = "deliberate"
+    settings["affirmations"] = "deliberate"  # the scripted firms accept only what their stories intend
     return {**settings, **_MESSAGES.get(firm.client, {}), "link": _build_link(firm, provider)}
 
 

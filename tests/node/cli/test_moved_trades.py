@@ -81,12 +81,21 @@ def test_two_counterparties_may_have_different_trades_under_one_number(links, ot
     [
         (("F2,300,1000", "F1,600,1001"), False),
         (("F1,600,1001", "F2,300,1000"), False),
+        (("F2,300,1000", "F3,600,1001"), False),
         (("F2,300,1000", "F1,600,1000", "F1,600,1001"), True),
         (("F2,300,1000", "F1,500,1001"), True),
         (("F2,400,1002", "F1,600,1001"), True),
         (("F1,600,1001",), True),
     ],
-    ids=["in place", "and moved", "a further slice", "another quantity", "another file", "a file of its own"],
+    ids=[
+        "in place",
+        "and moved",
+        "to another fund",
+        "a further slice",
+        "another quantity",
+        "another file",
+        "a file of its own",
+    ],
 )
 def test_a_file_that_comes_again_books_no_repriced_row_on_top(tmp_path, second, is_booked):
     def write_file(*rows: str) -> bytes:

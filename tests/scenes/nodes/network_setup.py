@@ -206,11 +206,9 @@ def client(name: str, **changes: Any) -> ClientSettings:
 
 
 def _build_client(settings: dict) -> ClientSettings:
-    """An asset manager accepts only what its test intends, unless that says otherwise."""
-    is_manager = settings["institution"] != BROKER and not settings.get("drop_copy")
-    return ClientSettings.model_validate(
-        {"affirmations": "deliberate", **settings} if is_manager else settings
-    )
+    """A party accepts only what its test intends, unless that says otherwise."""
+    usual = {} if settings.get("drop_copy") else {"affirmations": "deliberate"}
+    return ClientSettings.model_validate(usual | settings)
 
 
 def opener(network: Network) -> OpenBlock:

@@ -171,7 +171,7 @@ def _check_late_nets(sent: RewriteContext, submission: Submission) -> RewriteRes
 
 
 def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
-    return mark_acceptances(sent.client, submission)
+    return mark_acceptances(sent.connection, sent.client, submission)
 
 
 def _apply_ssis(sent: RewriteContext, submission: Submission) -> RewriteResult:

@@ -1,8 +1,9 @@
 """Reject a system's acceptance of amounts that contradict what stands for its firm's own.
 
 A system may affirm or accept without comparing, so its answer supplies only what is otherwise open. The
-matching compares a firm's full amounts. Without those, two things stand for them: a net amount that the firm
-has stated alone, as an MT514 or a table may, and the commission of the tariff that both firms have signed.
+matching compares a firm's full amounts. Without those, two things stand for them: a net amount or commission
+that the firm has stated alone, as an MT514, a preliminary allocation or a table may, and the commission of
+the tariff that both firms have signed.
 
 For example, both have signed 3 cents a share, the allocation charges 30, and the broker's system accepts it.
 The trade stays open until a firm corrects it, or a user accepts it on the page.
@@ -48,9 +49,16 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.control_values import ControlValues, load_control_values
 from node.pipeline.clients.staff import StaffClient
 from node.pipeline.history.by_reference import pair_key
+from node.pipeline.history.drafts import list_drafts
 from node.pipeline.history.message_state import list_echoes
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.history.sides import find_sides_by_reference, list_messages_in_force, load_side
+from node.pipeline.history.sides import (
+    find_sides_by_reference,
+    find_trade_id,
+    list_messages_in_force,
+    load_side,
+    open_state,
+)
 from node.pipeline.inbound.steps.rewrite_types import Doubt
 from node.pipeline.terms.tariff_amounts import calculate_alone, find_signed_tariff
 
@@ -107,44 +115,67 @@ def _iter_contradictions(
     connection: sqlite3.Connection, state: NetworkState, answer: _Answer
 ) -> Iterator[CodedText]:
     author = Role.BROKER if isinstance(answer, Affirmation) else Role.INVESTOR
-    reference, number = whole_reference(answer.answers)
+    reference = whole_reference(answer.answers)[0]
     parties = answer.broker.lei or "", answer.investor.lei or ""
     theirs = next(find_sides_by_reference(connection, pair_key(answer), author, reference), None)
+    if theirs is None or state.agreed.missing(*parties):
+        return
     # An answer changes nothing once the trade is agreed, unless a change awaits it.
-    if theirs is None or (theirs.agreed and not theirs.waits) or state.agreed.missing(*parties):
+    if theirs.agreed and not (
+        theirs.waits or list_drafts(connection, find_trade_id(open_state(connection), theirs.id))
+    ):
         return
     own, day = load_side(connection, theirs.other), theirs.terms.trade_date
     rules, tariff = state.rules_for(*parties, day), find_signed_tariff(state, parties, day)
     # Without that rule a broker's acceptance confirms no amounts.
     if author is Role.INVESTOR and not rules.agreeing.confirm_by_acceptance:
         return
-    nets = _load_lone_nets(connection, own) if own is not None and author is Role.BROKER else {}
-    if not nets and tariff is None:
+    values = _load_values(connection, own) if own is not None and author is Role.BROKER else []
+    nets = _list_lone_nets(connection, own, values) if own is not None else {}
+    commissions = {code: stated for one in values for code, stated in one.commissions.items()}
+    if not (nets or commissions) and tariff is None:
         return
 
-    sent = resolve_sent(connection, parties[author is Role.INVESTOR], reference).find_ordered(answer)
-    message = next((one for one in sent if isinstance(one, _Amounts) and one.reference == reference), None)
-    if message is None:
+    if (found := _find_accepted(connection, parties[author is Role.INVESTOR], answer)) is None:
         return
-    funds = message.funds[number - 1 : number] if number else message.funds
-    if isinstance(answer, Affirmation) and answer.account is not None:
-        funds = tuple(one for one in funds if one.account.code == answer.account.code)
+    message, funds = found
     rules = read_for_currency(rules, state.now, day, message.funds[0].net.currency)
     for fund in funds:
         yield from _compare_net(rules, fund, nets.get(fund.account.code))
+        yield from _compare_commission(rules, fund, commissions.get(fund.account.code))
     if tariff is not None:
-        stated = nets.keys() | _list_priced_funds(connection, own)
+        stated = nets.keys() | commissions.keys() | _list_priced_funds(connection, own)
         unstated = [one for one in funds if one.account.code not in stated]
-        yield from _compare_commissions(state, rules, message, unstated)
+        yield from _compare_tariff(state, rules, message, unstated)
 
 
-def _load_lone_nets(connection: sqlite3.Connection, own: Half) -> dict[str, tuple[Decimal, Decimal, str]]:
+def _find_accepted(
+    connection: sqlite3.Connection, author: str, answer: _Answer
+) -> tuple[_Amounts, Sequence[FundFigures]] | None:
+    """Find the counterparty's message that an answer accepts, with the funds that it means."""
+    reference, number = whole_reference(answer.answers)
+    sent = resolve_sent(connection, author, reference).find_ordered(answer)
+    message = next((one for one in sent if isinstance(one, _Amounts) and one.reference == reference), None)
+    if message is None:
+        return None
+    funds = message.funds[number - 1 : number] if number else message.funds
+    if isinstance(answer, Affirmation) and answer.account is not None:
+        funds = tuple(one for one in funds if one.account.code == answer.account.code)
+    return message, funds
+
+
+def _load_values(connection: sqlite3.Connection, own: Half) -> list[ControlValues]:
+    """Load what the firm's allocations state beside their quantities."""
+    sources = (one.source for one in own.statements)
+    raws = dict.fromkeys(one.raw for one in sources if one.kind is Kind.ALLOCATION_INSTRUCTION)
+    return [load_control_values(echo) for raw in raws for echo in list_echoes(connection, raw)[:1]]
+
+
+def _list_lone_nets(
+    connection: sqlite3.Connection, own: Half, stated: Sequence[ControlValues]
+) -> dict[str, tuple[Decimal, Decimal, str]]:
     """Return quantity, net amount and currency of each fund whose net amount the firm has stated alone."""
-    raws = dict.fromkeys(
-        one.source.raw for one in own.statements if one.source.kind is Kind.ALLOCATION_INSTRUCTION
-    )
-    echoes = (echo for raw in raws for echo in list_echoes(connection, raw)[:1])
-    nets = {code: values for values in map(load_control_values, echoes) for code in values.nets}
+    nets = {code: values for values in stated for code in values.nets}
     parts = [
         part
         for _, messages in (list_messages_in_force(connection, own) if nets else ())
@@ -173,7 +204,20 @@ def _compare_net(
         yield CodedText("accepts_other_net", fund=fund.account.code, **values)
 
 
-def _compare_commissions(
+def _compare_commission(
+    rules: Rules, fund: FundFigures, stated: tuple[Decimal, Decimal] | None
+) -> Iterator[CodedText]:
+    if stated is None or stated[0] != fund.quantity:
+        return
+    # A firm may state its commission with the tax on it.
+    charged, tolerance = fund.commission.amount, rules.compare.fund.commission
+    readings = (charged, charged + fund.consumption_tax.amount)
+    if all(_differs(tolerance, one, stated[1], fund.net.currency) for one in readings):
+        values = {"charged": plain(charged), "stated": plain(stated[1])}
+        yield CodedText("accepts_unstated_commission", fund=fund.account.code, **values)
+
+
+def _compare_tariff(
     state: NetworkState, rules: Rules, message: _Amounts, funds: Sequence[FundFigures]
 ) -> Iterator[CodedText]:
     terms, currency = message.terms, message.funds[0].net.currency

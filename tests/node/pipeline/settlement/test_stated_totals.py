@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from desk_messages import REPLACE
 from scenes.messages.mapping_scene import fix_bytes
 from scenes.nodes.desk_scene import BLOCK, Desks, open_desks, write
 from scenes.nodes.network_setup import BROKER, INVESTOR, client
@@ -127,3 +128,80 @@ async def test_a_trust_bank_gets_no_copy_of_a_trade_that_its_firm_contradicts(
         await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
         await desks.accept(INVESTOR, "AU", "A", "C")
         assert (desks.statuses(), bool(desks.node.link.to("bank"))) == (["MAGR"], is_copied)
+
+
+@pytest.mark.parametrize("affirmations", ["automatic", "deliberate"])
+async def test_a_brokers_system_consents_to_no_other_figures_than_its_own(
+    tmp_path: Path, monkeypatch, affirmations
+):
+    declare(monkeypatch, affirmations)
+    dearer = replace(ONE_FUND, price=10 * BLOCK.price)
+    async with open_desks(tmp_path) as desks:
+        await desks.state(INVESTOR, "J", "J", block=ONE_FUND)
+        await desks.state(BROKER, "AS", "C", block=ONE_FUND)
+        await desks.state(INVESTOR, "J", "J2", action=REPLACE, earlier="J", block=dearer)
+        await desks.accept(BROKER, "P", "P", "J2")
+        has_conflict = [any(one.conflict for one in desks.queue(firm)) for firm in (INVESTOR, BROKER)]
+        assert (desks.statuses(), has_conflict) == (["MAGR"], [affirmations == "automatic"] * 2)
+        await desks.state(BROKER, "AS", "C2", action=REPLACE, earlier="C", block=dearer)
+        assert not any(one.conflict for one in desks.queue(BROKER))
+
+
+async def test_an_amendment_does_not_get_around_the_tariff(tmp_path: Path, monkeypatch):
+    declare(monkeypatch, "automatic")
+    async with open_desks(tmp_path, terms=TEN_BASIS_POINTS) as desks:
+        await desks.state(INVESTOR, "J-split", "J", block=ONE_FUND)
+        await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
+        await desks.accept(INVESTOR, "AU", "A", "C")
+        dearer = {"block": replace(ONE_FUND, rate=100), "fund": FUND, "allocation": "J"}
+        await desks.state(BROKER, "AK", "C2", action=REPLACE, earlier="C", **dearer)
+        told = await desks.accept(INVESTOR, "AU", "A2", "C2")
+        assert ("the signed tariff gives" in told["manager-desk-fix"], count_instructions(desks)) == (
+            True,
+            [1, 1],
+        )
+
+
+COMMISSION, TAX = ONE_FUND.calculate(FUND)[1:3]
+
+
+@pytest.mark.parametrize(
+    ("stated", "is_instructed"),
+    [
+        (f"12={COMMISSION}|13=3", True),
+        (f"12={COMMISSION + TAX}|13=3", True),
+        (f"12={COMMISSION // 10}|13=3", False),
+        (f"12={COMMISSION / QUANTITY}|13=1", True),
+        (f"12={COMMISSION / QUANTITY / 10}|13=1", False),
+        ("12=0|13=3", True),
+        ("12=1|13=3|479=USD", True),
+    ],
+)
+async def test_a_system_affirms_no_other_commission_than_its_preliminary_one(
+    tmp_path: Path, monkeypatch, stated, is_instructed
+):
+    declare(monkeypatch, "automatic")
+    text = write(INVESTOR, "J-split", "J", block=ONE_FUND).decode().replace("\x01", "|")
+    text = text[text.index("35=") : text.rindex("10=")].replace(
+        f"|80={QUANTITY}|", f"|80={QUANTITY}|{stated}|"
+    )
+    async with open_desks(tmp_path) as desks:
+        await desks.send(INVESTOR, "J", fix_bytes(text))
+        await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
+        await desks.accept(INVESTOR, "AU", "A", "C")
+        assert count_instructions(desks) == [int(is_instructed)] * 2
+
+
+@pytest.mark.parametrize(("stated", "is_instructed"), [(f"JPY{COMMISSION}", True), ("JPY7", False)])
+async def test_a_system_affirms_no_other_commission_than_its_mt514s(
+    tmp_path: Path, monkeypatch, stated, is_instructed
+):
+    declare(monkeypatch, "automatic")
+    lines = ("16R:SETDET", "22F::SETR//TRAD", "16R:AMT", f"19A::EXEC//{stated},", "16S:AMT", "16S:SETDET")
+    amounts = "".join(f":{one}\r\n" for one in lines).encode()
+    async with open_desks(tmp_path) as desks:
+        allocation = write(INVESTOR, "MT514", "J", block=ONE_FUND, fund=FUND)
+        await desks.send(INVESTOR, "MT514", allocation.replace(b"-}", amounts + b"-}"))
+        await desks.state(BROKER, "MT515", "C", block=ONE_FUND, fund=FUND)
+        await desks.accept(INVESTOR, "MT517", "A", "C")
+        assert count_instructions(desks) == [int(is_instructed)] * 2
