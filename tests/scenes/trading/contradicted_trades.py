@@ -102,6 +102,7 @@ def _read_number(conflict: Mapping[str, Any]) -> int:
 def read_states(queue: Mapping[str, Any]) -> dict[int, str]:
     """Return what each conflict's title says of the firm's instructions."""
     texts = {"are held": "held", "custodian was instructed.": "sent", "your own system": "elsewhere"}
+    texts |= {"may have arrived": "in doubt"}
     return {
         number: next(state for text, state in texts.items() if text in item["title"]["en"])
         for number, item in read_conflicts(queue).items()

@@ -38,7 +38,10 @@ async def test_a_store_from_the_ledger_has_the_objections_and_their_answers(tmp_
         node.desk = ActionDispatcher(node.settings, node.network)
         await node.start()
         await firms.play(AFFIRMED_LATER, "affirm")
-        await firms.expect({HELD: "held", REJECTED: "sent", AFFIRMED_LATER: "held"}, REJECTED, ANSWERED)
+        # The restored node cannot know what has arrived, and repeats nothing that is objected to.
+        held, [other] = {HELD: "held", AFFIRMED_LATER: "held"}, {BROKER, INVESTOR} - {firm}
+        await firms.expect(held | {REJECTED: "in doubt"}, REJECTED, ANSWERED, only=firm)
+        await firms.expect(held | {REJECTED: "sent"}, REJECTED, ANSWERED, only=other)
         await firms.answer(HELD)
         await firms.answer(REJECTED)
         await firms.expect({AFFIRMED_LATER: "held"}, HELD, REJECTED, ANSWERED)
