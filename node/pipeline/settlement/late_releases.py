@@ -205,9 +205,7 @@ def _find_late_link(
     """Return the position at which a fund's wait for its custodian has last ended too late, if any."""
     lei, today = new.owner.lei or "", find_market_day(network, new, epoch_microseconds())
     # Each such wait ends with an answer, which the first instructions of a trade do not have.
-    if not fetch_all(
-        connection, declare(_ANSWERED, "custodian_answer instruction", text=2), lei, result.trade
-    ):
+    if not fetch_all(connection, declare(_ANSWERED, "instruction", text=2), lei, result.trade):
         return None
     late = (
         _find_overdue(connection, result.trade, lei),
@@ -246,7 +244,7 @@ def _iter_late_cancellations(
     For example, Monday's correction is due on Wednesday, and the custodian confirms the cancellation on
     Thursday. The firm may have faxed the change on Tuesday.
     """
-    statement = declare(_CANCELLED, "custodian_answer delivery instruction", text=2)
+    statement = declare(_CANCELLED, "delivery instruction", text=2)
     late = {
         (key, number + 1): confirmed
         for key, number, changed, confirmed in fetch_all(connection, statement, new.owner.lei, result.trade)

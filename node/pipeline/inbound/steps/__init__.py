@@ -27,6 +27,7 @@ Affirmations and consents:
     affirmable              resolves the lines that a trust bank affirms
     consent                 combines fund-by-fund consent to a change
     acceptances             marks whether an affirmation or consent is a decision
+    unchecked_amounts       rejects a system's acceptance that contradicts a stated amount or the tariff
     resent_responses        tells a resent response from a new one; gives one without a reference its own
 
 Corrections and later reports:

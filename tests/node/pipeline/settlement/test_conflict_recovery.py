@@ -25,8 +25,11 @@ async def play_before(firms: TwoProviders) -> None:
     await firms.expect({HELD: "held", SENT: "sent"}, SENT, ANSWERED)
 
 
-async def play_after(firms: TwoProviders) -> None:
-    await firms.expect({HELD: "held", SENT: "sent"}, SENT, ANSWERED)
+async def play_after(firms: TwoProviders, forgetful: str | None = None) -> None:
+    """forgetful: the firm whose node has lost the record of what its custodian has got."""
+    for lei in (BROKER, INVESTOR):
+        states = {HELD: "held", SENT: "in doubt" if lei == forgetful else "sent"}
+        await firms.expect(states, SENT, ANSWERED, only=lei)
     await firms.play(AFFIRMED_LATER, "affirm")
     await firms.answer(HELD)
     await firms.answer(SENT)
@@ -47,7 +50,7 @@ async def test_a_restore_keeps_holds_items_and_answers(tmp_path: Path, firm: str
         restore_store(node.folder)
         node.desk = ActionDispatcher(node.settings, node.network)
         await node.start()
-        await play_after(firms)
+        await play_after(firms, firm if store == "lost" else None)
 
 
 @pytest.mark.parametrize("firm", [INVESTOR, BROKER], ids=["manager", "broker"])
