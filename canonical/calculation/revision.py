@@ -34,10 +34,10 @@ def revise_figures(agreed: FundFigures, old: FundFigures | None, new: FundFigure
             "accrued": new.accrued if old and old.accrued != new.accrued else agreed.accrued,
         }
     )
-    gross = difference(agreed.net.amount, _add_to_gross(_ZERO, agreed, side))
+    gross = difference(agreed.net.amount, add_to_gross(_ZERO, agreed, side))
     if old is not None and new.gross is not None and old.gross != new.gross:
         gross, revised = new.gross.amount, revised.model_copy(update={"gross": agreed.gross and new.gross})
-    net = _add_to_gross(gross, revised, side)
+    net = add_to_gross(gross, revised, side)
     if revised == agreed and net == agreed.net.amount:
         return agreed
     return revised.model_copy(update={"net": Money(amount=net, currency=agreed.net.currency)})
@@ -49,7 +49,8 @@ def _revise_fees(agreed: Fees, old: Fees, new: Fees) -> Fees:
     return (*kept, *(one for one in new if one.kind in touched and one not in kept))
 
 
-def _add_to_gross(gross: Decimal, figures: FundFigures, side: Side) -> Decimal:
+def add_to_gross(gross: Decimal, figures: FundFigures, side: Side) -> Decimal:
+    """Return the net amount that a fund's charges and interest make of a gross amount."""
     charges = (figures.commission, figures.consumption_tax, *(one.charge for one in figures.fees))
     accrued = figures.accrued.amount if figures.accrued is not None else _ZERO
     return net_of(side, gross, total(one.amount for one in charges), accrued)

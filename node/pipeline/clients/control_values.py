@@ -25,6 +25,7 @@ from canonical.message import AllocationInstruction, AllocationResponse, BlockRe
 from canonical.trade import Side
 from node.pipeline.terms.as_stated import read_commissions
 from node.pipeline.terms.code_lookup import MasterDataIndex
+from node.pipeline.terms.lone_differences import LoneCommission
 from node.pipeline.terms.partial_amounts import LONE_NETS, read_lone_commission
 from node.pipeline.terms.security_lookup import get_currency
 from node.pipeline.terms.stated_codes import list_stated_codes
@@ -48,7 +49,7 @@ class ControlValues(BaseModel, frozen=True):
     unknown_security: the code in a bust, if it identifies no security.
     nets: an allocation's lone net amounts, by fund. quantities: those to which a table's nets belong.
     order_size: the quantity of the order that an allocation books.
-    commissions: quantity and commission of each fund of an allocation without full amounts.
+    commissions: by fund, those of an allocation without full amounts.
     listed: the accounts that an acceptance lists. criticised: those of them with a reason.
     """
 
@@ -63,7 +64,7 @@ class ControlValues(BaseModel, frozen=True):
     unknown_security: str = ""
     nets: dict[str, tuple[Decimal, str]] = {}
     quantities: dict[str, Decimal] = {}
-    commissions: dict[str, tuple[Decimal, Decimal]] = {}
+    commissions: dict[str, LoneCommission] = {}
     order_size: Decimal | None = None
     listed: tuple[str, ...] = ()
     criticised: tuple[str, ...] = ()
@@ -171,24 +172,21 @@ def _read_statement(
 
 def _read_commissions(
     parts: Sequence[NativeMessage], document: Tree, allocation: AllocationInstruction
-) -> dict[str, tuple[Decimal, Decimal]]:
-    """Read the commissions that an allocation states as amounts or for each share, without full amounts."""
+) -> dict[str, LoneCommission]:
+    """Read the commissions that an allocation states without full amounts."""
     if document.get("funds"):
         return {}
-    currency = allocation.block.price.currency
-    lone = (read_lone_commission(part, currency) for part in parts)
-    stated = (
-        zip(allocation.allocations, lone, strict=True) if len(parts) == len(allocation.allocations) else ()
-    )
-    found = [(one.account.code, one.quantity, amount) for one, amount in stated if amount]
+    currency, found = allocation.block.price.currency, dict[str, LoneCommission]()
+    if len(parts) == len(allocation.allocations):
+        for line, part in zip(allocation.allocations, parts, strict=True):
+            if (amount := read_lone_commission(part, currency)) is not None:
+                found[line.account.code] = LoneCommission(line.quantity, amount, CommissionBasis.AMOUNT)
     for one in read_commissions([part.fields for part in parts], allocation):
-        is_comparable = one.basis in (CommissionBasis.AMOUNT, CommissionBasis.PER_UNIT)
-        if is_comparable and one.value and one.currency in (None, currency):
-            factor = one.quantity if one.basis is CommissionBasis.PER_UNIT else 1
-            found.append((one.account.code, one.quantity, one.value * factor))
+        if one.currency in (None, currency):
+            found[one.account.code] = LoneCommission(one.quantity, one.value, one.basis)
     # A fund's parts at several prices may be confirmed in other parts.
     counts = Counter(one.account.code for one in allocation.allocations)
-    return {code: (quantity, amount) for code, quantity, amount in found if counts[code] == 1}
+    return {code: one for code, one in found.items() if counts[code] == 1}
 
 
 def _list_references(mapping: MappingFile, parts: Sequence[NativeMessage], place: str) -> list[str]:

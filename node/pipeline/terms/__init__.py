@@ -28,6 +28,7 @@ Amounts:
 
 Checks:
     self_check, scale                    find figures that contradict each other, or are in another unit
+    lone_differences                     compares a confirmed fund with its allocation's lone amounts
     block_gross                          compares a block's gross amount with its price and its funds
     percent_as_rate, minor_units         a percentage that is sent as a rate; an unreadable code of a minor
                                          unit

@@ -68,7 +68,7 @@ from node.pipeline.inbound.steps.rewrite_types import (
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 from node.pipeline.inbound.steps.traits import Trait, find_traits
 from node.pipeline.inbound.steps.unapproved_details import mark_unapproved
-from node.pipeline.inbound.steps.unchecked_amounts import check_accepted_amounts, check_late_nets
+from node.pipeline.inbound.steps.unchecked_amounts import check_accepted_amounts, check_late_amounts
 from node.pipeline.inbound.steps.voided_allocations import succeed_voided
 from node.pipeline.inbound.steps.withdrawal_answers import answer_withdrawal
 
@@ -165,9 +165,9 @@ def _check_accepted_amounts(sent: RewriteContext, submission: Submission) -> Rew
     return check_accepted_amounts(sent.connection, state, sent.client, submission) or submission
 
 
-def _check_late_nets(sent: RewriteContext, submission: Submission) -> RewriteResult:
+def _check_late_amounts(sent: RewriteContext, submission: Submission) -> RewriteResult:
     state, values = sent.parser.directory.state, load_control_values(sent.ready.echo)
-    return check_late_nets(sent.connection, state, submission, values) or submission
+    return check_late_amounts(sent.connection, state, submission, values) or submission
 
 
 def _mark_acceptances(sent: RewriteContext, submission: Submission) -> RewriteResult:
@@ -458,9 +458,9 @@ REWRITES: Final = (
         after={"place_report": "A report that replaces the cited notice is not a new message."},
     ),
     Rewrite(
-        "check_late_nets",
-        "Reject an allocation whose net amount contradicts a trade that was agreed without it.",
-        _check_late_nets,
+        "check_late_amounts",
+        "Reject an allocation whose lone amounts contradict a trade that was agreed without them.",
+        _check_late_amounts,
         when=(Trait.PARTY,),
     ),
     Rewrite(

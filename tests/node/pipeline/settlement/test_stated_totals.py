@@ -1,6 +1,8 @@
 """Nothing leaves beyond a total that its firm has stated, or against what stands for the firm's amounts."""
 
+import re
 from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -147,22 +149,21 @@ async def test_a_brokers_system_consents_to_no_other_figures_than_its_own(
         assert not any(one.conflict for one in desks.queue(BROKER))
 
 
-async def test_an_amendment_does_not_get_around_the_tariff(tmp_path: Path, monkeypatch):
-    declare(monkeypatch, "automatic")
-    async with open_desks(tmp_path, terms=TEN_BASIS_POINTS) as desks:
-        await desks.state(INVESTOR, "J-split", "J", block=ONE_FUND)
-        await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
-        await desks.accept(INVESTOR, "AU", "A", "C")
-        dearer = {"block": replace(ONE_FUND, rate=100), "fund": FUND, "allocation": "J"}
-        await desks.state(BROKER, "AK", "C2", action=REPLACE, earlier="C", **dearer)
-        told = await desks.accept(INVESTOR, "AU", "A2", "C2")
-        assert ("the signed tariff gives" in told["manager-desk-fix"], count_instructions(desks)) == (
-            True,
-            [1, 1],
-        )
-
-
 COMMISSION, TAX = ONE_FUND.calculate(FUND)[1:3]
+OWN = f"12={COMMISSION}|13=3"
+
+
+def write_preliminary(stated: str, reference: str = "J", **changes) -> bytes:
+    text = (
+        write(INVESTOR, "J-split", reference, **{"block": ONE_FUND, **changes}).decode().replace("\x01", "|")
+    )
+    text = text[text.index("35=") : text.rindex("10=")]
+    return fix_bytes(text.replace(f"|80={QUANTITY}|", f"|80={QUANTITY}|{stated}|"))
+
+
+async def confirm(desks: Desks, rate: int = BLOCK.rate) -> dict[str, str]:
+    await desks.state(BROKER, "AK", "C", block=replace(ONE_FUND, rate=rate), fund=FUND, allocation="J")
+    return await desks.accept(INVESTOR, "AU", "A", "C")
 
 
 @pytest.mark.parametrize(
@@ -173,7 +174,12 @@ COMMISSION, TAX = ONE_FUND.calculate(FUND)[1:3]
         (f"12={COMMISSION // 10}|13=3", False),
         (f"12={COMMISSION / QUANTITY}|13=1", True),
         (f"12={COMMISSION / QUANTITY / 10}|13=1", False),
-        ("12=0|13=3", True),
+        ("12=0|13=3", False),
+        *((f"12={rate}|13=2", True) for rate in ("0.001", "0.1", "10")),
+        ("12=0.002|13=2", False),
+        (f"12={COMMISSION}", True),
+        (f"12={COMMISSION}|13=1", False),
+        ("12=7", False),
         ("12=1|13=3|479=USD", True),
     ],
 )
@@ -181,12 +187,8 @@ async def test_a_system_affirms_no_other_commission_than_its_preliminary_one(
     tmp_path: Path, monkeypatch, stated, is_instructed
 ):
     declare(monkeypatch, "automatic")
-    text = write(INVESTOR, "J-split", "J", block=ONE_FUND).decode().replace("\x01", "|")
-    text = text[text.index("35=") : text.rindex("10=")].replace(
-        f"|80={QUANTITY}|", f"|80={QUANTITY}|{stated}|"
-    )
     async with open_desks(tmp_path) as desks:
-        await desks.send(INVESTOR, "J", fix_bytes(text))
+        await desks.send(INVESTOR, "J", write_preliminary(stated))
         await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, allocation="J")
         await desks.accept(INVESTOR, "AU", "A", "C")
         assert count_instructions(desks) == [int(is_instructed)] * 2
@@ -205,3 +207,90 @@ async def test_a_system_affirms_no_other_commission_than_its_mt514s(
         await desks.state(BROKER, "MT515", "C", block=ONE_FUND, fund=FUND)
         await desks.accept(INVESTOR, "MT517", "A", "C")
         assert count_instructions(desks) == [int(is_instructed)] * 2
+
+
+@pytest.mark.parametrize(
+    ("stated", "rate", "is_instructed"),
+    [
+        ("12=0|13=3", 0, True),
+        ("12=0|13=3", 10, True),
+        ("12=0|13=3", 100, False),
+        ("12=0.2|13=2", 20, True),
+        ("12=0.2|13=2", 10, False),
+        ("12=0.1|13=2", 1000, False),
+    ],
+    ids=["a waiver", "a filler", "neither", "another rate", "only the manager's rate", "no fraction"],
+)
+async def test_a_preliminary_commission_beside_a_tariff(
+    tmp_path: Path, monkeypatch, stated, rate, is_instructed
+):
+    declare(monkeypatch, "automatic")
+    async with open_desks(tmp_path, terms=TEN_BASIS_POINTS) as desks:
+        await desks.send(INVESTOR, "J", write_preliminary(stated))
+        await confirm(desks, rate)
+        assert count_instructions(desks) == [int(is_instructed)] * 2
+
+
+@pytest.mark.parametrize("consent", ["AU", "AT", "MT509", "CSV"])
+@pytest.mark.parametrize(
+    ("stated", "terms", "cause"),
+    [("", TEN_BASIS_POINTS, "tariff|料率"), (OWN, {}, "have stated|通知して"), ("", {}, None)],
+    ids=["the tariff", "its own", "nothing stands for it"],
+)
+async def test_no_consent_to_an_amendment_gets_around_the_commission(
+    tmp_path: Path, monkeypatch, *, consent, stated, terms, cause
+):
+    declare(monkeypatch, "automatic")
+    async with open_desks(tmp_path, terms=terms) as desks:
+        await desks.send(
+            INVESTOR,
+            "J",
+            write_preliminary(stated) if stated else write(INVESTOR, "J-split", "J", block=ONE_FUND),
+        )
+        await desks.state(BROKER, "AS", "C", block=ONE_FUND, allocation="J")
+        await desks.accept(INVESTOR, "AU", "A", "C")
+        dearer = replace(ONE_FUND, rate=100)
+        await desks.state(BROKER, "AS", "C2", action=REPLACE, earlier="C", block=dearer, allocation="J")
+        told = await desks.accept(INVESTOR, consent, "A2", "C2")
+        assert count_instructions(desks) == [1 if cause else 2] * 2  # the second is a cancellation
+        assert not cause or re.search(cause, " ".join(" ".join(told.values()).split()))
+
+
+@pytest.mark.parametrize(("stated", "objects"), [(OWN, False), ("12=7|13=3", True)])
+@pytest.mark.parametrize("is_correction", [False, True], ids=["a late allocation", "a correction"])
+async def test_another_commission_after_the_agreement_is_an_objection(
+    tmp_path: Path, monkeypatch, stated, objects, is_correction
+):
+    declare(monkeypatch, "automatic")
+    async with open_desks(tmp_path) as desks:
+        if is_correction:
+            await desks.send(INVESTOR, "J", write_preliminary("12=0.1|13=2"))
+        await desks.state(BROKER, "AK", "C", block=ONE_FUND, fund=FUND, names_custodians=True)
+        await desks.accept(INVESTOR, "AU", "A", "C")
+        changes = {"action": REPLACE, "earlier": "J"} if is_correction else {}
+        told = await desks.send(INVESTOR, "J", write_preliminary(stated, "J2", **changes))
+        assert ("is agreed with the commission" in told["manager-desk-fix"]) is objects
+        assert [any(one.conflict for one in desks.queue(firm)) for firm in (INVESTOR, BROKER)] == [
+            objects
+        ] * 2
+
+
+@pytest.mark.parametrize("other", ["the same commission", "another date", "after the broker"])
+async def test_a_correction_with_a_commission_can_be_sound(tmp_path: Path, monkeypatch, other):
+    declare(monkeypatch, "deliberate")
+    later = replace(ONE_FUND, settlement_date=ONE_FUND.settlement_date + timedelta(days=1))
+    cheaper = replace(ONE_FUND, rate=5)
+    async with open_desks(tmp_path) as desks:
+        await desks.send(INVESTOR, "J", write_preliminary("12=7|13=3"))
+        await confirm(desks)
+        if other == "after the broker":
+            await desks.state(
+                BROKER, "AK", "C2", action=REPLACE, earlier="C", block=cheaper, fund=FUND, allocation="J"
+            )
+        stated = "12=7|13=3" if other == "the same commission" else "12=5|13=2"
+        block = later if other == "another date" else ONE_FUND
+        told = await desks.send(
+            INVESTOR, "J", write_preliminary(stated, "J2", action=REPLACE, earlier="J", block=block)
+        )
+        assert "is agreed with the commission" not in told.get("manager-desk-fix", "")
+        assert not any(one.conflict for one in desks.queue(INVESTOR))
