@@ -103,6 +103,10 @@ def _judge(sent: RewriteContext, order: OrderBlocks, old: OrderBlock, new: Order
     if _is_other_days_trade(old, new):
         return _Relation.SEPARATE
 
+    # A repair keeps something. These are two blocks of the order that have crossed.
+    if _has_nothing_alike(old, new):
+        return _Relation.SEPARATE
+
     if not order.is_mismatched(old):
         return _judge_after_match(order, old, new)
 
@@ -133,6 +137,12 @@ def _is_other_days_trade(old: OrderBlock, new: OrderBlock) -> bool:
     """Return whether two blocks differ in their trade date, and in something else."""
     one, other = ((each.deal.side, each.deal.security, each.quantity, each.price) for each in (old, new))
     return old.deal.trade_date != new.deal.trade_date and one != other
+
+
+def _has_nothing_alike(old: OrderBlock, new: OrderBlock) -> bool:
+    """Return whether two blocks differ in their set of funds, in quantity and in price."""
+    differ_in_funds = bool(old.funds and new.funds) and old.funds != new.funds
+    return differ_in_funds and old.quantity != new.quantity and old.price != new.price
 
 
 def _has_other_funds(old: OrderBlock, new: OrderBlock) -> bool:

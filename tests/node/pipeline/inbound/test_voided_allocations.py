@@ -106,6 +106,8 @@ CASES = {  # the script, the successions, the instructed quantities, and a text 
     "with the side": ("S1 A700; J1 A700 sell; J2 A700", "J2>J1", [700], ""),
     "with the security": ("S1 A700; J1 A700 sony; J2 A700", "J2>J1", [700], ""),
     "without one of the funds": ("S1 A700; J1 A700 B200; J2 A700", "J2>J1", [700], ""),
+    "with quantity and price": ("S1 A700; J1 A900 price=1010; J2 A700", "J2>J1", [700], ""),
+    "with funds and price": ("S1 A700; J1 A500 B200 price=1010; J2 A700", "J2>J1", [700], ""),
     "of a successor": (f"{DIFFER}; J2 A800; J3 A700", "J2>J1 J3>J2", [700], ""),
     "that cites the voided one": (f"{DIFFER}; J2 A700 cites=J1", "J2>J1", [700], ""),
     "that the broker has cited": ("J1 A900; S1 A700 for=J1; J2 A700", "J2>J1", [700], ""),
@@ -145,6 +147,12 @@ CASES = {  # the script, the successions, the instructed quantities, and a text 
     "the old one is an execution report": ("E1 A700; J1 A900; S1 A900", "", [], ""),
     "the new one is an execution report": (f"{DIFFER}; E1 A900", "", [], ""),
     # A further trade
+    "crossed blocks with a common fund": (
+        "J1 A900; S2 A700 B300 price=1010; J2 A700 B300 price=1010; S1 A900", "", [300, 700, 900], ""
+    ),
+    "funds, quantity and price repaired": (
+        "J1 A900; S2 A700 B300 price=1010; J2 A700 B300 price=1010", "", [300, 700], ""
+    ),
     "another order": (f"{DIFFER}; J2 A800 order=O2; S2 A800 order=O2", "", [800], ""),
     "no order": (f"{DIFFER}; J2 A800 order=", "", [], ""),
     "another block number": ("S1 A700 common=K1; J1 A900 common=K1; J2 A800 common=K2", "", [], ""),
