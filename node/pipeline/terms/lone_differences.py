@@ -53,7 +53,7 @@ class LoneAmounts(NamedTuple):
         )
 
 
-class Difference(NamedTuple):
+class LoneDifference(NamedTuple):
     """A figure, `net` or `commission`, with the confirmed and the stated amount as text."""
 
     figure: str
@@ -61,7 +61,9 @@ class Difference(NamedTuple):
     stated: str
 
 
-def iter_differences(rules: Rules, side: Side, fund: FundFigures, lone: LoneAmounts) -> Iterator[Difference]:
+def iter_differences(
+    rules: Rules, side: Side, fund: FundFigures, lone: LoneAmounts
+) -> Iterator[LoneDifference]:
     """Yield the lone amounts that a confirmed fund contradicts."""
     currency = fund.net.currency
     # Another quantity is a conflict by itself, or only one of the fund's parts.
@@ -69,14 +71,14 @@ def iter_differences(rules: Rules, side: Side, fund: FundFigures, lone: LoneAmou
         quantity, net, unit = lone.net
         is_same = (quantity, unit) == (fund.quantity, currency)
         if is_same and differs(rules.compare.fund.net, fund.net.amount, net, currency):
-            yield Difference("net", plain(fund.net.amount), plain(net))
+            yield LoneDifference("net", plain(fund.net.amount), plain(net))
     if lone.commission is not None and lone.commission.quantity == fund.quantity:
         gross = fund.net.amount - add_to_gross(Decimal(0), fund, side)  # some formats state none
         stated, charged = lone.commission.list_readings(gross), fund.commission.amount
         # A firm may state its commission with the tax on it.
         pairs = ((one, own) for one in (charged, charged + fund.consumption_tax.amount) for own in stated)
         if all(differs(rules.compare.fund.commission, *one, currency) for one in pairs):
-            yield Difference("commission", plain(charged), plain(stated[0]))
+            yield LoneDifference("commission", plain(charged), plain(stated[0]))
 
 
 def differs(tolerance: Tolerance, broker: Decimal, investor: Decimal, currency: str) -> bool:

@@ -62,7 +62,7 @@ from node.pipeline.history.sides import (
     open_state,
 )
 from node.pipeline.inbound.steps.rewrite_types import Doubt
-from node.pipeline.terms.lone_differences import Difference, LoneAmounts, differs, iter_differences
+from node.pipeline.terms.lone_differences import LoneAmounts, LoneDifference, differs, iter_differences
 from node.pipeline.terms.tariff_amounts import calculate_alone, find_signed_tariff
 
 _Answer: TypeAlias = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
@@ -148,11 +148,11 @@ def _differ_from_all(
     confirmations: Sequence[str],
     lone: LoneAmounts,
     day: datetime.date,
-) -> Difference | None:
+) -> LoneDifference | None:
     """Return how a fund's lone amounts differ from its first confirmation, unless they fit any."""
     parties = allocation.broker.lei or "", allocation.investor.lei or ""
     rules, has_tariff = state.rules_for(*parties, day), find_signed_tariff(state, parties, day) is not None
-    found = list[Difference | None]()
+    found = list[LoneDifference | None]()
     for message in filter(
         None, (_find_amounts(connection, parties[0], one, allocation) for one in confirmations)
     ):
