@@ -102,14 +102,14 @@ def test_an_ignored_field_may_have_two_values():
 def test_a_message_names_one_counterparty(bic: str, *, is_read: bool):
     buyers = "".join(f":16R:CONFPRTY\n:95P::BUYR//{one}\n:16S:CONFPRTY\n" for one in ("ASMGJPJT", bic))
     clients = f"453=2|448=ASMGJPJT|447=B|452=3|448={bic}|447=B|452=3"
-    for sender, (_, raw) in (
-        ("mt-broker", edit(MT515, ":36B:", f"{buyers}:36B:")),
-        ("broker", edit(AK, "453=1|448=ASMGJPJT|447=B|452=9", clients)),
+    for sender, (_, raw), cause in (
+        ("mt-broker", edit(MT515, ":36B:", f"{buyers}:36B:"), "names two asset managers"),
+        ("broker", edit(AK, "453=1|448=ASMGJPJT|447=B|452=9", clients), "are different firms"),
     ):
         own = build_client(client(sender), network(), "YKJOJPJT")
         [item] = MessageParser(MasterDataIndex(network())).items(own, "a" * 64, raw)
         assert isinstance(item, ParsedSubmission) is is_read
-        assert is_read or "are different firms" in item.answer.problems[0].text
+        assert is_read or cause in item.answer.problems[0].text
 
 
 @pytest.mark.parametrize(("kind", "rejected"), [("AMOR", []), ("UNIT", ["FIAC/36ESTT[2]"])])
