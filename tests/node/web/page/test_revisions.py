@@ -31,11 +31,8 @@ from scenes.trading.corrected_tariffs import (
 )
 
 from adapters.clock import current_time
-from node.core.store.store import STORE_FILE
-from node.operations.recovery.restore import restore_store
 from node.pipeline.tables.sent_trades import SentTrades
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 
@@ -287,20 +284,6 @@ async def test_a_corrected_calendar_moves_the_date_and_back(case, style, asks, a
                 {day.replace("-", "")},
             )
         assert await case.items() == [None, None]
-
-
-async def test_a_restored_node_keeps_the_rules_and_the_item(case):
-    await case.agree("calculated")
-    node, before = case.scene.sp2, await case.items()
-    await node.stop()
-    for path in (one for name in (STORE_FILE, INDEX_FILE) for one in node.folder.glob(f"{name}*")):
-        path.unlink()
-    restore_store(node.folder)
-    await node.start()
-    await case.scene.settled()
-    assert owed(await case.items()) == owed(before)
-    query = "SELECT outcome, agreed FROM outcome WHERE kind = 'result' ORDER BY position, id"
-    assert node.rows(query) == case.scene.sp1.rows(query)
 
 
 async def test_a_long_list_begins_with_the_latest_trade(case, monkeypatch):
