@@ -103,8 +103,8 @@ def _judge(sent: RewriteContext, order: OrderBlocks, old: OrderBlock, new: Order
     if _is_other_days_trade(old, new):
         return _Relation.SEPARATE
 
-    # A repair keeps something. These are two blocks of the order that have crossed.
-    if _has_nothing_alike(old, new):
+    # A correction rarely changes all three. If it does, the earlier allocation only stays unmatched.
+    if _differs_in_all_figures(old, new):
         return _Relation.SEPARATE
 
     if not order.is_mismatched(old):
@@ -139,7 +139,7 @@ def _is_other_days_trade(old: OrderBlock, new: OrderBlock) -> bool:
     return old.deal.trade_date != new.deal.trade_date and one != other
 
 
-def _has_nothing_alike(old: OrderBlock, new: OrderBlock) -> bool:
+def _differs_in_all_figures(old: OrderBlock, new: OrderBlock) -> bool:
     """Return whether two blocks differ in their set of funds, in quantity and in price."""
     differ_in_funds = bool(old.funds and new.funds) and old.funds != new.funds
     return differ_in_funds and old.quantity != new.quantity and old.price != new.price

@@ -108,6 +108,7 @@ CASES = {  # the script, the successions, the instructed quantities, and a text 
     "without one of the funds": ("S1 A700; J1 A700 B200; J2 A700", "J2>J1", [700], ""),
     "with quantity and price": ("S1 A700; J1 A900 price=1010; J2 A700", "J2>J1", [700], ""),
     "with funds and price": ("S1 A700; J1 A500 B200 price=1010; J2 A700", "J2>J1", [700], ""),
+    "with quantity and price, of a block alone": ("B1 A700 price=1010; J1 A900; S2 A900", "S2>B1", [900], ""),
     "of a successor": (f"{DIFFER}; J2 A800; J3 A700", "J2>J1 J3>J2", [700], ""),
     "that cites the voided one": (f"{DIFFER}; J2 A700 cites=J1", "J2>J1", [700], ""),
     "that the broker has cited": ("J1 A900; S1 A700 for=J1; J2 A700", "J2>J1", [700], ""),
