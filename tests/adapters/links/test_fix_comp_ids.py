@@ -15,6 +15,12 @@ def copied_files(one: FixSession, state: Path) -> set[Path]:
     return {path for pattern in patterns for path in folder.glob(pattern)}
 
 
+def read_expected_numbers(sessions: list[FixSession], state: Path) -> list[int]:
+    """The next incoming number of each session, from the files that a standby copies."""
+    paths = [path for one in sessions for path in copied_files(one, state) if path.suffix == ".seqnums"]
+    return [read_next_numbers(path.parent, path.stem)[1] for path in paths]
+
+
 @pytest.mark.process
 async def test_sessions_whose_joined_comp_ids_are_equal_keep_their_own_numbers(tmp_path: Path) -> None:
     """Also over a restart, and on a standby. A session without a hyphen has its files where they were."""
@@ -34,10 +40,8 @@ async def test_sessions_whose_joined_comp_ids_are_equal_keep_their_own_numbers(t
             for client in clients:
                 assert [(value(raw, 35), value(raw, 34)) for raw in client.heard] == [("A", str(start))]
                 await client.close()
+            # A session counts a message only once the node has stored it, which is after its arrival.
+            await until(lambda: sum(read_expected_numbers(sessions, tmp_path)) == 3 + 9 * start)  # noqa: B023
     assert read_next_numbers(tmp_path, "FIX.4.4-SP_1-OMS.NY")[1] == 9
-    copied = [copied_files(one, tmp_path) for one in sessions]
-    numbers = [
-        [int(one.read_text().split(":")[1]) for one in paths if one.suffix == ".seqnums"] for paths in copied
-    ]
-    assert numbers == [[5], [7], [9]]
-    assert not copied[0] & copied[1]
+    assert read_expected_numbers(sessions, tmp_path) == [5, 7, 9]
+    assert not copied_files(sessions[0], tmp_path) & copied_files(sessions[1], tmp_path)
