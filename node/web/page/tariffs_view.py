@@ -22,6 +22,7 @@ from node.operations.governance.signing_requests import build_signing_request
 from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.rule_offers import add_cure, draft_rounding_term, next_weekday
+from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.access import Form, PageAccess
@@ -121,6 +122,7 @@ class _Editor:
             return self._show(replace(draft, version=str(self.next_version)), found)
         if self.step:
             found = self._add_rounding_term(index, found)
+        found = continue_terms(self.store, found, self.today)
         firm, text = self.reader.rights.institution, canonical_bytes(found)
         if len(text) > TEXT_BYTES_MAX:
             return self._show(draft, [_report(CodedText("tariff_bad_size", limit=TEXT_BYTES_MAX // 1024))])

@@ -73,7 +73,6 @@ PARTS = ("Principal,Commission,Net Amount", "400000,200,400220")
         (PARTS, ["F1,100,2000,200000,210,200220"], "agrees"),
         (PARTS, ["F1,100,2000,200000,260,200220"], "amount"),
         (PARTS, ["F1,100,2000,200000,20,200220"], "amount"),
-        (PARTS, ["F1,100,2000,202000,200,200220"], "amount"),
         (("Commission", "200"), ["F1,100,2000,210"], "amount"),
         (("Commission", "200"), ["F1,100,2000,250"], "amount"),
         (("Commission", "200"), ["F1,100,2000.01,200"], "price"),
@@ -205,9 +204,21 @@ async def test_a_bonds_price_of_par_is_no_rounding_beside_an_equal_net_amount(vi
     assert (found.figure.in_books, found.figure.in_trades) == ("100", "98.515625")
 
 
+@pytest.mark.parametrize("name", ["gross", "accrued"])
+async def test_a_part_that_contradicts_an_equal_net_amount_differs(view, name):
+    bond = read_blotter(view, INVESTOR, f"{MIXED}93815.25".encode()).rows[0]
+    wrong = bond._replace(amounts=bond.amounts | {name: bond.amounts[name] + 90})
+    [found] = compare_block([wrong], [TradedShare(bond, "T1", TradeLineState.AGREED)], is_complete=True)
+    assert found.figure.field == name
+
+
 def write_dated(*rows):
     """Write rows such as "20 sony T1": the day of November, the trade, and its number."""
-    trades = {"sony": f"{SONY},F1,200,2000", "toyota": f"{TOYOTA},F1,100,2000", "more": f"{TOYOTA},F1,700,2000"}
+    trades = {
+        "sony": f"{SONY},F1,200,2000",
+        "toyota": f"{TOYOTA},F1,100,2000",
+        "more": f"{TOYOTA},F1,700,2000",
+    }
     cells = (f"{one} ".split(" ")[:3] for one in rows)
     lines = (f"2026-11-{day},BRKAJPJT,Buy,JPY,{trades[name]},{number}" for day, name, number in cells)
     return "\n".join([f"{HEAD},Trade Ref", *lines, ""]).encode()

@@ -276,7 +276,8 @@ def test_errors_that_cancel_out_are_found_under_the_trades_numbers(first, second
     trades = [Row("T1", "A", 1000, 2000), Row("T2", "A", 3000, 2000)]
     lines = [TradedShare(book(one, one.trade), one.trade, TradeLineState.INSTRUCTED) for one in trades]
     rows = [
-        one._replace(fund="A" * names_funds, **error) for one, error in zip(trades, (first, second), strict=True)
+        one._replace(fund="A" * names_funds, **error)
+        for one, error in zip(trades, (first, second), strict=True)
     ]
     found = compare_block([book(one, one.trade) for one in rows], lines, is_complete=True)
     assert [(one.figure.field, one.lines[0].trade) for one in found] == [(field, "T1"), (field, "T2")]
