@@ -23,6 +23,7 @@ Today:
     today_view, queue_table                       the work queue, with its tabs and filters
     queue_columns, requested_changes              the columns Yours, Theirs and Difference
     affirm_view, approvals_view                   trades to affirm; proposals to approve
+    proposals_view                                a user's own proposals, and how each has ended
     bulk_view, item_actions_view                  act on, dismiss or assign many items
 
 One trade:

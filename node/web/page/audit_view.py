@@ -221,6 +221,7 @@ async def _batches(
 
 def _rows(number: int, entry: AuditEntry, say: Translator) -> Iterator[list[Cell]]:
     """Yield a row for each changed value, or one row. All rows of an entry have its number."""
+    ended = "rejected" if entry.outcome == "rejected" else "ended"
     head: list[Cell] = [
         number,
         *_step_cells(entry.by),
@@ -228,7 +229,7 @@ def _rows(number: int, entry: AuditEntry, say: Translator) -> Iterator[list[Cell
         say(f"audit_channel_{entry.channel}") if entry.channel else "",
         say(f"audit_outcome_{entry.outcome}"),
         *_step_cells(entry.approved or entry.rejected),
-        say("audit_approved") if entry.approved else say("audit_rejected") if entry.rejected else "",
+        say("audit_approved") if entry.approved else say(f"audit_{ended}") if entry.rejected else "",
     ]
     tail: list[Cell] = [" ".join(entry.counterparty_references), entry.counterparty, entry.trade, entry.file]
     own = "" if entry.action == "upload" else " ".join(entry.references)

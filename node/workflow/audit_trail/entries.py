@@ -50,6 +50,7 @@ from node.workflow.audit_trail.models import (
     AuditSearch,
     AuditStep,
 )
+from node.workflow.audit_trail.outcomes import explain_entry
 from node.workflow.audit_trail.records import AuditRecord, SsiRecord, iter_records
 from node.workflow.trade_actions.approval import DAYS_BACK, find_proposal
 from node.workflow.trade_actions.restatement import Group
@@ -86,7 +87,7 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
     if isinstance(record, AuditEntry):
         return record
     if isinstance(record, SsiRecord):
-        return _ssi_entry(view, record, position)
+        return explain_entry(view, institution, record.change.id, _ssi_entry(view, record, position))
     if isinstance(record, TradeNoteRecord):
         return AuditEntry(
             action=record.saying.value,
@@ -107,7 +108,7 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
         RESET_ACTION: _reset_entry,
         TABLE_ANSWERS: _table_answers_entry,
     }.get(record.act, _action_entry)
-    return build(view, record, position)
+    return explain_entry(view, record.institution, record.id, build(view, record, position))
 
 
 def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> AuditEntry:
