@@ -72,16 +72,29 @@ def may_propose(reader: Viewer) -> bool:
 
 
 def list_proposal_news(store: StoreReader, reader: Viewer, now: datetime) -> list[ProposalRow] | None:
-    """List the proposals that others have lately ended without effect; None if the user has none at all."""
-    listed = list_own_proposals(store, reader.person, now.astimezone(store.zone).date())
-    news = [
-        (one.ending.at, one)
-        for one in listed
-        if one.ending and one.ending.kind in _SURPRISES and now - store.market_time(one.ending.at) <= _NEWS
-        if not (isinstance(one.record, UserAction) and one.record.trade == WHOLE_UPLOAD)  # the queue has it
-    ]
-    latest = sorted(news, key=lambda one: -one[0])[:_NEWS_MAX]
-    return [_build_row(store, reader, one) for _, one in latest] if listed else None
+    """List the proposals that others have lately ended, unless the user has made them again.
+
+    None means that the user has no proposals at all.
+    """
+    listed, rows = (
+        list_own_proposals(store, reader.person, now.astimezone(store.zone).date()),
+        list[ProposalRow](),
+    )
+    for at, one in enumerate(listed):
+        if (
+            not one.ending
+            or one.ending.kind not in _SURPRISES
+            or now - store.market_time(one.ending.at) > _NEWS
+        ):
+            continue
+        describe = partial(_describe, store, reader.rights.institution)
+        later = (describe(other.record) for other in listed[:at] if other.is_by(reader.person))
+        is_upload = (
+            isinstance(one.record, UserAction) and one.record.trade == WHOLE_UPLOAD
+        )  # the queue has it
+        if len(rows) < _NEWS_MAX and not is_upload and describe(one.record) not in later:
+            rows.append(_build_row(store, reader, one))
+    return rows if listed else None
 
 
 async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:

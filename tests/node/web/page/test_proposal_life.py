@@ -149,6 +149,9 @@ async def test_other_changes_leave_a_proposal_pending(tmp_path):
         assert await firm.approve(earlier) == "done"
         later, rejected = await firm.propose("tanaka", "3"), await firm.propose("tanaka", "4", market="US")
         assert await firm.post("suzuki", "/settlement/answer", change=rejected) == "done"
+        assert ["F2 US 4 Rejected by Suzuki" in one for one in await firm.list_news("tanaka")] == [True]
+        await firm.propose("tanaka", "4", market="US")
+        assert await firm.list_news("tanaka") == []
         assert [await firm.approve(one) for one in (own, later)] == ["done", "done"]
         assert [one[2] for one in firm.list_in_force()] == ["2", "3"]
 
