@@ -33,7 +33,7 @@ from canonical.contracts.state import View
 from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.result import Source
-from canonical.trade import Terms
+from canonical.trade import Side, Terms
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -175,6 +175,27 @@ def find_sides_of_day(
     for prefix in economics_keys(alike, {"quantity": ""})[:1]:
         rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), *bounds, order)
         yield from (Half.model_validate_json(kept) for (kept,) in rows)
+
+
+def find_sides_of_security(
+    connection: sqlite3.Connection, parties: tuple[str, str], terms: Terms
+) -> Iterator[Half]:
+    """Yield the unarchived purchases and sales of a security between two firms, on any trade date."""
+    for side in Side:
+        alike = Half(
+            id="",
+            role=Role.BROKER,
+            broker=parties[0],
+            investor=parties[1],
+            opened=0,
+            terms=terms.model_copy(update={"side": side}),
+        )
+        for key in economics_keys(alike, {"quantity": ""})[:1]:
+            prefix = key.removesuffix(
+                f"{terms.trade_date}/"
+            )  # a date begins with a digit, as a quantity does
+            rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), None, None, "")
+            yield from (Half.model_validate_json(kept) for kept in dict.fromkeys(kept for (kept,) in rows))
 
 
 def find_message_records(

@@ -17,11 +17,13 @@ from node.consortium.network.network_file import Institution
 from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.drafts import find_draft, has_drafts, list_drafts
 from node.pipeline.history.message_state import find_senders
-from node.pipeline.history.own_references import find_accepted
+from node.pipeline.history.own_references import find_accepted, is_generated
+from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
     find_sides_of_day,
     find_sides_of_quantity,
+    find_sides_of_security,
     list_messages_in_force,
     list_superseded,
 )
@@ -54,6 +56,7 @@ class SentTrades:
 
     find_pending: gives at least those submissions in the outbox that may repeat some figures.
     cancelled: counterparty and reference of the trades that an upload is about to cancel.
+    repeated: those of the trades in force that an upload states again.
     """
 
     def __init__(
@@ -66,7 +69,7 @@ class SentTrades:
         is_upload: bool,
     ) -> None:
         self.connection, self.own, self.is_upload = connection, own, is_upload
-        self.cancelled = set[tuple[str, str]]()
+        self.cancelled, self.repeated = set[tuple[str, str]](), set[tuple[str, str]]()
         self.counterparty, self._find_pending = counterparty, find_pending
         self._versions, self._positions = dict[str, SentVersions](), dict[object, list[SentTrade]]()
 
@@ -212,6 +215,26 @@ class SentTrades:
             if one and not figures.has_other_ids(one.figures) and one.figures.quantity == figures.quantity
         ]
 
+    def list_dropped(self, figures: TradeFigures) -> list[SentTrade]:
+        """List the unnumbered trades that figures may correct, if an upload omits them but repeats others."""
+        if not self.repeated or figures.trade_date is None:
+            return []
+        if figures.isin not in self._positions:
+            sides = find_sides_of_security(self.connection, *self._locate(figures, figures.trade_date))
+            stored = (self._list_in_force(one) for one in sides if one.role is self.own.role)
+            trades = filter(None, map(self.read, (*stored, *self._find_pending(figures))))
+            own = (one for one in trades if one.summary.counterparty == self.counterparty)
+            unnumbered = (
+                one for one in own if UNNUMBERED.fullmatch(one.reference) or is_generated(one.reference)
+            )
+            self._positions[figures.isin] = list(filter(None, map(self.follow, unnumbered)))
+        omitted = (
+            one
+            for one in self._positions[figures.isin]
+            if (self.counterparty, one.reference) not in self.repeated
+        )
+        return [one for one in omitted if figures.may_correct(one.figures)]
+
     def _locate(self, figures: TradeFigures, day: date) -> tuple[tuple[str, str], Terms]:
         """Return broker and investor, and the terms by which the matching indexes some figures' trades."""
         lei, other = self.own.lei, self.counterparty
@@ -260,7 +283,9 @@ class SentTrades:
         parties = {party.lei: first for first, *_ in sent for party in (first.broker, first.investor)}
         for lei, like in parties.items():
             if lei and lei not in (self.own.lei, self.counterparty):
-                yield SentTrades(self.connection, self.own, lei, self._find_pending, is_upload=False), like
+                other = SentTrades(self.connection, self.own, lei, self._find_pending, is_upload=False)
+                other.cancelled = self.cancelled
+                yield other, like
 
     def read(self, messages: Messages) -> SentTrade | None:
         """Return the trade that messages state, if any."""

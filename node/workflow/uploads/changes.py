@@ -40,7 +40,7 @@ from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade, summarise
 from node.pipeline.tables.unread import CANCEL, SKIP
-from node.pipeline.tables.verdicts import Relation
+from node.pipeline.tables.verdicts import Fit, Relation
 from node.pipeline.terms.upload_defaults import generate_reference
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -78,7 +78,7 @@ class PreviewedTrade:
         return self.draft.reference if is_generated(sent) else sent
 
 
-_TOPICS: Final = {
+_TOPICS: Final[dict[Relation | Fit, str]] = {
     **dict.fromkeys(
         (Relation.CORRECTS, Relation.DIFFERS, Relation.OTHER_VERSION, Relation.SUPERSEDED), "replace"
     ),
@@ -86,7 +86,10 @@ _TOPICS: Final = {
     **dict.fromkeys((Relation.REBOOKS, Relation.REVIVES), "was_cancelled"),
     Relation.MENTIONS: "mentioned",
     Relation.UNKNOWN: "nothing_to_correct",
+    **dict.fromkeys((Fit.OTHER_COUNTERPARTY, Fit.NUMBER_ELSEWHERE), "moved"),
+    Fit.LEFT_FILE: "left_file",
 }
+"""The question for a fit, or else for its verdict."""
 
 
 class ChangeFinder:
@@ -95,6 +98,7 @@ class ChangeFinder:
     def __init__(self, view: StoreReader, layout: Layout, identities: Mapping[int, RowIdentity]) -> None:
         self._connection, self._layout, self._own = view.connection, layout, layout.known.own
         self._identities, self._sent = identities, dict[str, SentTrades]()
+        self._repeated = set[tuple[str, str]]()
         self._allocated = dict[tuple[str, str], int]()  # the line that sends an ISIN and allocation ID
         self._cancelled, self._pending = set[tuple[str, str]](), defaultdict[str | None, list[Messages]](list)
         for messages in iter_pending_submissions(view.connection, self._own.lei):
@@ -106,6 +110,9 @@ class ChangeFinder:
     def preview_all(self, drafts: Sequence[Draft]) -> tuple[PreviewedTrade, ...]:
         """Return what sending each draft does. A cancellation that is rebooked is part of that correction."""
         shown = [one for one in drafts if not (one.cancels and one.successor)]
+        for draft in (one for one in shown if one.messages and not one.errors):
+            if stated := self._open_sent(draft).find_current(draft.reference):
+                self._repeated.add((draft.terms[COUNTERPARTY], stated.reference))
         found = {one.line: self._preview(one) for one in sorted(shown, key=lambda one: not one.cancels)}
         return tuple(found[one.line] for one in shown)
 
@@ -149,15 +156,18 @@ class ChangeFinder:
             self._sent[party] = SentTrades(
                 self._connection, self._own, party, lambda one: self._pending[one.isin], is_upload=True
             )
-            self._sent[party].cancelled = self._cancelled
+            self._sent[party].cancelled, self._sent[party].repeated = self._cancelled, self._repeated
         return self._sent[party]
 
     def _change(self, trade: PreviewedTrade, stated: UploadedTrade, verdict: Verdict) -> PreviewedTrade:
         """Ask whether rows replace an earlier trade, or are another one."""
-        draft, sent, topic = trade.draft, self._open_sent(trade.draft), _TOPICS[verdict.relation]
+        draft, sent = trade.draft, self._open_sent(trade.draft)
+        topic = _TOPICS.get(verdict.fit) or _TOPICS[verdict.relation]
         own, figures = sent.find_versions(draft.reference), self._identities[draft.line].figures
         choices = [Outcome.REPLACE, Outcome.NEW, SKIP] if trade.before else [Outcome.NEW, SKIP]
-        if len({message.reference for one in verdict.trades for message in one.messages}) > 1:
+        if trade.before and trade.before.counterparty != sent.counterparty:
+            choices = [SKIP, Outcome.NEW]  # a replacement cannot reach the first counterparty
+        elif len({message.reference for one in verdict.trades for message in one.messages}) > 1:
             topic = "funds_sent" if _is_covered(stated, verdict.trades) else "several_earlier"
             choices = [SKIP, Outcome.NEW]
         elif verdict.relation is Relation.DIFFERS:
