@@ -3,6 +3,7 @@
 import pytest
 from lxml import html
 from rejected_scene import open_firms, text_of
+from scenes.nodes.network_setup import BROKER, client
 from scenes.page.page_forms import confirmed, pressed
 from scenes.tooling.fixed_date import TRADE_DAY
 
@@ -123,3 +124,41 @@ async def test_a_further_unnumbered_trade_needs_no_decision(tmp_path, rows):
         await send(broker, await upload(broker, FIRST, OTHER, has_numbers=False))
         await send(broker, await upload(broker, *rows, has_numbers=False))
         assert len(await list_trades(broker)) == 2
+
+
+async def test_a_numbered_trade_or_another_order_has_not_left_the_file(tmp_path):
+    first, other, further = (one | {"ClOrdID": f"O{at}"} for at, one in enumerate((FIRST, OTHER, FURTHER)))
+    async with open_firms(tmp_path) as firms:
+        broker = firms.broker
+        await send(broker, await upload(broker, FIRST | {"Quantity": "500", "Price": "2850"}))
+        await send(broker, await upload(broker, first, other, has_numbers=False))
+        await send(broker, await upload(broker, other, further, has_numbers=False))
+        assert len(await list_trades(broker)) == 3
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_booked"),
+    [({}, False), ({"Quantity": "1100"}, True), ({"Side": "Sell"}, True), ({"Order": "O2"}, True)],
+    ids=str,
+)
+async def test_a_brokers_link_rejects_the_same_trade_with_another_client(tmp_path, changes, is_booked):
+    first = FIRST | {"Order": "O1"}
+    (tmp_path / "trades.toml").write_text(f"""
+        format = "delimited"
+        message = "trades"
+        answer = ["result"]
+        refusal = ["refusal"]
+        layout.columns = {[*first]}
+        table.key = "reference"
+        table.columns = {{ Ref = "reference", Order = "order" }}
+    """)
+    for name in ("result", "refusal"):
+        (tmp_path / f"{name}.toml").write_text(f'extends = "delimited/{name}"\n')
+    link = client(
+        "investor", institution=BROKER, mappings=str(tmp_path), reads={"trades": "trades"}, copies={}
+    )
+    async with open_firms(tmp_path, broker=link) as firms:
+        for row in (first, first | MOVED | changes):
+            await firms.broker.arrives(f"{','.join(row)}\n{','.join(row.values())}\n".encode())
+        assert len(await list_trades(firms.broker)) == 1 + is_booked
+        assert ("in force with another counterparty" in firms.broker.answers()[-1]) is not is_booked
