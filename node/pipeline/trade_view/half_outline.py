@@ -75,6 +75,12 @@ class HalfOutline:
     mentions: tuple[str, ...] = ()
     words: tuple[_Response, ...] = ()
 
+    def count_funds(self) -> int:
+        """Count the funds. A side may state each in a message of its own, and in two kinds of message."""
+        kinds = {one.source.kind for one in self.statements}
+        counts = (sum(one.funds for one in self.statements if one.source.kind is kind) for kind in kinds)
+        return max(counts, default=0)
+
     @property
     def rejected_by(self) -> Role | None:
         """The counterparty, if it has sent no side of its own and rejects the block or all allocations."""

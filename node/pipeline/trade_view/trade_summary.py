@@ -163,7 +163,7 @@ def _summarize_all(
         if finality == UNKNOWN and not first.agreed:
             now = now._replace(status=TradeStatus.UNKNOWN)
         if not now.funds_total and contract and contract.partition(":")[0] not in WITHOUT_SETTLEMENT_DETAILS:
-            now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
+            now = now._replace(funds_total=first.count_funds())
         sources = [one.source for half in halves for one in half.statements]
         authored = [(one.author, one.reference, one.raw) for one in sources]
         summary = _summarize(connection, first, now, authored, first.block)
