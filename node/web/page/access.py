@@ -13,13 +13,14 @@ from adapters.links.http.streams import EVENT_STREAM, encode_event
 from adapters.messages import LANGUAGES
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.clients.permissions import Permission
+from node.web.page import guest_mail
 from node.web.page.form_replies import PRESS, FormReplies
 from node.web.page.multipart import parse_text_fields
 from node.web.page.renderer import HEADERS, render_page
 from node.web.page.views import Viewer
 from node.workflow.users.origins import Origin, list_origins
 from node.workflow.users.proxy import AuthProxy
-from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.sessions import GUEST_COOKIE, SIGN_IN_PATH, PageSessions, Way
 from node.workflow.users.user import User
 
 FORM_BYTES_MAX = 64 * 1024
@@ -92,6 +93,8 @@ class PageAccess:
             raise http_error(401, text, headers={"WWW-Authenticate": "Cookie"})
         if not cookie and headers.get("Sec-Fetch-Site") == "cross-site":
             raise HttpError(redirect_page(path, self.choose_language(headers, None)))
+        if cookie.startswith(GUEST_COOKIE):
+            raise HttpError(see_other(f"{guest_mail.PATH}?{guest_mail.ENDED}=1"))
         place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
         raise HttpError(see_other(place))
 

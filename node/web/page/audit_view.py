@@ -20,6 +20,7 @@ from node.web.page.digits import Pieces, highlight_difference
 from node.web.page.export import PREPARE_SECONDS, table_response
 from node.web.page.fund_figures import field_label, format_figure
 from node.web.page.renderer import Translator, get_translator, in_language
+from node.web.page.rule_labels import label_rule
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.page.workbook import Cell
@@ -150,6 +151,8 @@ def _label(field: str, say: Translator) -> str:
         "person"
     ):
         return say(f"audit_{field}")
+    if field.startswith("rules."):
+        return label_rule(field, say)
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))
     if field.startswith(("funds_", "guests_")):
