@@ -79,7 +79,7 @@ def test_today_shows_the_outage_and_then_the_custodians_rejection(tmp_path: Path
     server.put("answer.fin", rejection)
     row = rows.filter(has_text=f"CONFIRM-{REJECTED}")
     expect_page(row).to_contain_text("Your custodian rejects the instruction")
-    expect_page(row).to_contain_text("safekeeping account")
+    expect_page(row).to_contain_text("does not know the securities account")
 
     cancel(firms, TAKEN_OVER)
     tab.goto(f"/trades/CONFIRM-{TAKEN_OVER}")

@@ -20,7 +20,7 @@ from node.pipeline.replica.assembly import business_date
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
-FUNDS, NUMBERS = tuple(f"P{number}" for number in range(80)), itertools.count()
+FUNDS = tuple(f"P{number}" for number in range(80))
 RIGHT, ASK = "The agreed figures are right", "Ask to cancel this trade"
 ANOTHER, MINE = "This is another trade", "Ask for my figures"
 LINKS = {"automatic": "automatic", "deliberate": "deliberate", "released": "undeclared"}  # as by 0.10.0
@@ -44,6 +44,7 @@ async def scene(tmp_path_factory):
         node.clients = (custodian_settings("mt", {"MT548": "MT548"}, institution=lei), *own)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
+    found.numbers = itertools.count()
     async with running(found):
         yield found
 
@@ -52,7 +53,7 @@ class Trade:
     """A trade at 1,000 yen, with a fund, an order and a quantity of its own. link: the manager's."""
 
     def __init__(self, scene, link="automatic"):
-        self.scene, self.link, self.number = scene, link, next(NUMBERS)
+        self.scene, self.link, self.number = scene, link, next(scene.numbers)
         self.name, self.quantity = f"S{self.number}", 1000 + self.number * 100
         self.terms = {}
 

@@ -1,6 +1,5 @@
 """The audit trail's entries for a bond's price and for a signed rule change."""
 
-import re
 from contextlib import closing
 from pathlib import Path
 
@@ -34,7 +33,7 @@ async def test_the_trail_names_who_uploaded_a_signed_rule_change(sides: rule_cha
     text = plain((await manager.get("/audit")).text)
     assert f"Upload of a signed rule change {entry['counterparty']}" in text
     assert "Version of the rules" in text
-    assert re.search(r"/ Net amount must be equal .*1 below", text), text  # a command cannot read the rules
+    assert "Each fund / Net amountequalthe broker&#39;s figure at most 1 below and 1 above" in text
     assert (await manager.get("/")).status == 200
 
 

@@ -3,6 +3,7 @@
 The walk presses any button that either firm is offered, and then clears the queues as a clerk would.
 """
 
+import asyncio
 import random
 import re
 
@@ -10,7 +11,7 @@ import pytest
 from conflict_scene import ANOTHER, ASK, MINE, OWN_SECURITIES, RIGHT, Trade, scene
 from lxml import html
 from scenes.nodes.network_setup import BROKER, INVESTOR
-from scenes.nodes.scene import until
+from scenes.nodes.scene import PACE, until
 from scenes.page.acting_firms import firms
 from scenes.page.page_users import person
 from scenes.stores.store_reader import open_reader
@@ -99,8 +100,7 @@ class LoneTrade(Trade):
 async def test_an_overruled_allocation_is_its_firms_task_and_joins_the_trade(scene, firms, start):
     trade, manager, broker = LoneTrade(scene), firms[INVESTOR], firms[BROKER]
     await getattr(trade, start)()
-    await manager.press(trade.name, RIGHT)
-    await until(lambda: len(trade.list_tasks(firms)) == 1)
+    await press(manager, trade.name, RIGHT)
     [(firm, item)], allocation = trade.list_tasks(firms), f"J{trade.number}"
     assert (firm, item.reference) == (manager, allocation)
     assert item.step.en.startswith("Pair it with the agreed trade")
@@ -118,7 +118,7 @@ async def test_an_overruled_allocation_is_its_firms_task_and_joins_the_trade(sce
 async def test_the_broker_is_still_asked_for_another_trade(scene, firms):
     trade = LoneTrade(scene)
     await trade.overrule_untied()
-    await firms[INVESTOR].press(trade.name, ANOTHER)
+    await press(firms[INVESTOR], trade.name, ANOTHER)
     await until(lambda: trade.instructed() == ["NEWM", "NEWM"])
     [(firm, item)] = trade.list_tasks(firms)
     assert (firm.lei, item.cause) == (BROKER, "unsent")
@@ -128,9 +128,9 @@ async def test_the_broker_is_still_asked_for_another_trade(scene, firms):
 async def test_an_allocation_is_no_longer_overruled_once_the_agreed_trade_is_cancelled(scene, firms):
     trade = LoneTrade(scene)
     await trade.overrule_unpaired()
-    await firms[INVESTOR].press(trade.name, RIGHT)
-    await firms[BROKER].press(trade.name, ASK)
-    await firms[INVESTOR].press(trade.name, "Consent to cancel")
+    await press(firms[INVESTOR], trade.name, RIGHT)
+    await press(firms[BROKER], trade.name, ASK)
+    await press(firms[INVESTOR], trade.name, "Consent to cancel")
     [(firm, item)] = trade.list_tasks(firms)
     assert (firm.lei, item.cause, item.reference) == (BROKER, "unsent", f"J{trade.number}")
 
@@ -138,14 +138,14 @@ async def test_an_allocation_is_no_longer_overruled_once_the_agreed_trade_is_can
 async def test_withdrawn_affirmations_ask_to_cancel_and_are_not_offered_again(scene, firms):
     trade, manager, broker = LoneTrade(scene), firms[INVESTOR], firms[BROKER]
     await trade.confirm_singly()
-    await manager.press(trade.name, ASK)
+    await press(manager, trade.name, ASK)
     tasks = {one.cause: one for _, one in trade.list_tasks(firms)}
     assert tasks.keys() == {"consent", "unsent"}  # the allocation awaits its confirmation
     assert tasks["consent"].title.en.startswith("Investor asks you to cancel")
     page, _ = await broker.open(trade.name)
     assert ("and withdraws that" in page, "No quantity" in page) == (True, False)
 
-    await broker.press(trade.name, "Consent")
+    await press(broker, trade.name, "Consent")
     [(firm, item)] = (one for one in trade.list_tasks(firms) if one[1].reference != f"J{trade.number}")
     assert (firm, item.step.en) == (broker, "Cancel your trade, or correct your figures.")
     page, buttons = await broker.open(trade.name)
@@ -163,7 +163,7 @@ async def test_withdrawn_affirmations_ask_to_cancel_and_are_not_offered_again(sc
 async def test_a_trade_with_a_pending_request_is_no_counterpart_of_an_allocation(scene, firms):
     trade = LoneTrade(scene)
     await trade.confirm_singly(has_notice=False)
-    await firms[INVESTOR].press(trade.name, ASK)
+    await press(firms[INVESTOR], trade.name, ASK)
     assert [one.waits_for for one in trade.list_items(firms[INVESTOR])] == ["them", "them"]
 
 
@@ -178,8 +178,8 @@ async def test_one_of_two_withdrawn_affirmations_does_not_ask_to_cancel(scene, f
 async def test_a_near_match_of_a_reopened_trade_is_one_task_of_the_broker(scene, firms):
     trade = LoneTrade(scene)
     await trade.overrule_unpaired()
-    await firms[INVESTOR].press(trade.name, ASK)
-    await firms[BROKER].press(trade.name, "Consent")
+    await press(firms[INVESTOR], trade.name, ASK)
+    await press(firms[BROKER], trade.name, "Consent")
     [(firm, item)] = trade.list_tasks(firms)
     assert (firm.lei, item.cause) == (BROKER, "quantity")
     assert list((await firms[INVESTOR].open(f"J{trade.number}"))[1]) == [CANCEL]
@@ -188,8 +188,8 @@ async def test_a_near_match_of_a_reopened_trade_is_one_task_of_the_broker(scene,
 async def test_after_consent_to_the_managers_figures_only_the_broker_corrects(scene, firms):
     trade, manager, broker = LoneTrade(scene), firms[INVESTOR], firms[BROKER]
     await trade.affirm_another_split()
-    await manager.press(trade.name, MINE)
-    await broker.press(trade.name, "Consent")
+    await press(manager, trade.name, MINE)
+    await press(broker, trade.name, "Consent")
     [(firm, item)] = trade.list_tasks(firms)
     assert (firm, item.cause) == (broker, "quantity")
     assert list((await manager.open(trade.name))[1]) == [CANCEL]
@@ -200,7 +200,7 @@ async def test_after_consent_to_the_managers_figures_only_the_broker_corrects(sc
     typed |= {first: "600", second: str(trade.quantity - 600)}
     await broker.clerk.post(form.action, **typed)
     await until(lambda: [one.lei for one, _ in trade.list_tasks(firms)] == [INVESTOR])
-    await manager.press(trade.name, AFFIRM)
+    await press(manager, trade.name, AFFIRM)
     await until(lambda: not any(trade.list_items(one) for one in firms.values()))
 
 
@@ -237,7 +237,8 @@ async def press(firm, trade, label):
     status = await firm.press(trade, label, **reason)
     if status == "proposed":
         await firm.approver.post(f"/trades/{trade}/answer", proposal=firm.last_record().id, approves="Y")
-        await firm.scene.settled()
+    await asyncio.sleep(3 * PACE.look)  # holds are checked again
+    await firm.scene.settled()
     assert status in ("done", "proposed"), label
 
 

@@ -1,7 +1,7 @@
 """A clerk finds an item or a trade by what the page says: counts, search words, references and labels."""
 
 import pytest
-from rejected_scene import confirm, open_firms, table, text_of
+from rejected_scene import confirm, open_firms, text_of
 from scenes.messages.messages import block, file
 from scenes.stores.store_reader import open_reader
 from scenes.tooling.fixed_date import TRADE_DAY
@@ -46,12 +46,12 @@ async def test_a_rejected_message_is_found_by_its_security_and_state(tmp_path):
 async def test_a_rejected_message_has_its_own_reference_and_labels(tmp_path):
     async with open_firms(tmp_path) as firms:
         await firms.manager.arrives(file(block("A1", order="ORDER1")))
-        await firms.broker.arrives(confirm("S1", BAD_DATE, order="ORDER1"))
+        await firms.broker.arrives(confirm("S1", BAD_DATE, ("12=56910", "12=0.001|13=2"), order="ORDER1"))
         [item] = await firms.broker.queue()
         assert (item["reference"], "trade" in item) == ("S1", True)
         page = await firms.broker.screen(item["link"])
         labels = {text_of(one) for one in page.xpath(".//span[small]") if text_of(one).endswith("/13")}
-        assert {one.rpartition(" ")[0] for one in labels} == {"Commission"}
+        assert {one.rpartition(" ")[0] for one in labels} == {"Commission"}, text_of(page)
 
 
 async def test_a_trade_that_was_corrected_on_the_page_keeps_its_name(tmp_path):
@@ -72,6 +72,10 @@ async def test_a_cash_download_is_named_after_its_day(tmp_path):
 
 async def test_send_tells_a_clerk_where_to_add_an_unknown_fund(tmp_path):
     async with open_firms(tmp_path) as firms:
-        rows = table("S1").replace(b",F2,", b",F9,")
+        await firms.manager.screen("/send")
+        rows = file(block("S1")).replace(b"F2", b"F9")
         sent = await firms.manager.clerk.drop("/send", "trades.csv", rows)
-        assert "add the fund under Settings" in text_of(await firms.manager.screen(sent.to))
+        form = (await firms.manager.screen(sent.to)).xpath(".//form[contains(@action, '/answers')]")[0]
+        sent = await firms.manager.clerk.post(form.action, **dict(form.form_values()))
+        text = text_of(await firms.manager.screen(sent.to))
+        assert "add the fund under Settings" in text, text
