@@ -19,7 +19,7 @@ from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.store_reader import StoreReader
 
 
-class ConfirmedTrade(NamedTuple):
+class OverrulingTrade(NamedTuple):
     """The agreed trade whose figures a firm has confirmed, with its references, the broker's first."""
 
     trade: str
@@ -32,12 +32,12 @@ class OverruledFinder:
     def __init__(self) -> None:
         self._named = dict[Clearance, frozenset[str]]()
 
-    def of(self, view: StoreReader, trades: Sequence[TradeSummary]) -> dict[str, ConfirmedTrade]:
+    def of(self, view: StoreReader, trades: Sequence[TradeSummary]) -> dict[str, OverrulingTrade]:
         """Map the id of each overruled one among some trades to the agreed trade."""
         alone = {one.id: one for one in trades if one.status is TradeStatus.UNMATCHED}
         if not alone:
             return {}
-        known, self._named, found = self._named, {}, dict[str, ConfirmedTrade]()
+        known, self._named, found = self._named, {}, dict[str, OverrulingTrade]()
         for note in list_overrulings(view.connection, min(one.trade_date for one in alone.values())):
             if note in known and known[note].isdisjoint(alone):
                 self._named[note] = known[note]
@@ -48,7 +48,7 @@ class OverruledFinder:
         return found
 
 
-def _list_overruled(view: StoreReader, note: Clearance) -> Iterator[tuple[str, ConfirmedTrade]]:
+def _list_overruled(view: StoreReader, note: Clearance) -> Iterator[tuple[str, OverrulingTrade]]:
     """Yield the sides whose figures an answer has overruled, while they still contradict the agreed trade."""
     connection, marks = view.connection, note.subject.split()
     trade = find_trade(connection, note, note.trade)
@@ -66,4 +66,4 @@ def _list_overruled(view: StoreReader, note: Clearance) -> Iterator[tuple[str, C
     ]
     references = (*agreed.summary.broker_references, *agreed.summary.investor_references)
     for side in find_halves(connection, messages):
-        yield side, ConfirmedTrade(trade, references)
+        yield side, OverrulingTrade(trade, references)
