@@ -46,6 +46,10 @@ class Context:
         moment = self.market.on_its_clock(self.entry.time) if self.market else self.entry.time
         return moment.replace(tzinfo=None)
 
+    @property
+    def _is_in_tokyo(self) -> bool:
+        return self.entry.time.utcoffset() == TOKYO_OFFSET
+
     def get_rules(self, trade_date: date, currency: str | None = None, position: int | None = None) -> Rules:
         """Return the rules of a trade date in this market, as they are read for a trade's currency.
 
@@ -53,7 +57,7 @@ class Context:
         """
         rules = _select_version(rules_before(self.rules, position), self.market, trade_date)
         if currency is not None:
-            rules = read_rules(rules, currency, is_in_tokyo=self.entry.time.utcoffset() == TOKYO_OFFSET)
+            rules = read_rules(rules, currency, is_in_tokyo=self._is_in_tokyo)
         if self.version < FIRST_VERSION[Feature.FEE_TOLERANCE]:
             rules = without_fee_tolerance(rules)
         calendars = select_deadline_calendars(self.version, self.entry.calendars)
@@ -69,6 +73,7 @@ class Context:
             self.version,
             self.rules,
             self.entry.position,
+            is_in_tokyo=self._is_in_tokyo,
         )
 
     def identify(self, subject: str) -> dict[str, Any]:

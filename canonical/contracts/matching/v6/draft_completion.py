@@ -24,7 +24,7 @@ from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.line_index import ListingReason, read_listed
 from canonical.contracts.matching.v6.line_sets import get_age, list_singles
 from canonical.contracts.matching.v6.links import is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import NEAR_MAX, LinksByKind, Values, group_links, price_keys

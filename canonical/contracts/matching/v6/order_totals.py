@@ -28,9 +28,9 @@ from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import PRICE_DECIMALS
 from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.pending import Request, is_being_cancelled, list_requests
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import History, TradeSide
 from canonical.contracts.matching.v6.statement import (
     CONSENT_KINDS,

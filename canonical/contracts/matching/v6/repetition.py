@@ -14,7 +14,7 @@ from canonical.contracts.matching.v6.admission import reject
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.figures import PAID_CURRENCY, parse_conditions, without_internals
 from canonical.contracts.matching.v6.links import contradict
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_paired_by_chance, is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Line, LinksByKind, Response, account_of, link_key
@@ -55,6 +55,7 @@ def _list_reported(
 ) -> list[TradeSide]:
     cards = book.look_up(link_key(book.relationship, link) for link in links)
     sides = dict.fromkeys(book.find_by_role(book.get(card.half), Role.BROKER) for card in cards)
+    cited = {card.half for card in cards}
     return [
         side
         for side in sides
@@ -62,6 +63,7 @@ def _list_reported(
         and is_same_deal(side.terms, single.header.terms)
         and not contradict(given, side.names)
         and any(one.source.kind is Kind.CONFIRMATION and one.block and one.funds for one in side.headers)
+        and (side.id in cited or not is_paired_by_chance(book, side))
     ]
 
 

@@ -239,6 +239,11 @@ class TradeSide:
         own = {encode_link(OWN_BLOCK[self.role], source.reference) for source in self.sources}
         return group_links(link for link in self.links if link not in own)
 
+    @property
+    def currency(self) -> str:
+        """The currency of its price. It must have a statement."""
+        return (self.block or self.lines[0].figures.values)["currency"]
+
     def get_figure(self, name: str) -> str | None:
         """Return a figure of its block, if it states one."""
         return self.block.get(name) if self.block is not None else None

@@ -1,0 +1,110 @@
+"""Trades of round lots stay apart, prices within the tolerance pair, and a wrong price is still a break."""
+
+from itertools import permutations
+
+import pytest
+from round_days import TOLERANT, draw_day, find_fault, play_day
+from scenes.trading.order_desks import BOTH, Desks, nets
+
+THREE = {"F1": 1000, "F2": 1000, "F3": 1000}
+
+
+@pytest.mark.parametrize("first", range(0, 120, 20))
+def test_a_day_of_round_lots_is_agreed_trade_by_trade(first):
+    for seed in range(first, first + 20):
+        trades = draw_day(seed)
+        assert find_fault(play_day(trades, seed), trades) is None, seed
+
+
+def agree_one_fund(desks):
+    desks.allocate({"F1": 1000}, orders="", name="J1")
+    assert desks.confirm({"F1": 1000}, cites="") == "MAGR"
+
+
+@pytest.mark.parametrize(
+    ("funds", "price", "order"),
+    [
+        pytest.param(BOTH, "10", "", id="other funds"),
+        pytest.param({"F1": 1000}, "11", "", id="another price"),
+        pytest.param({"F1": 1000}, "10", "b", id="an unrelated order"),
+    ],
+)
+def test_a_new_block_of_an_agreed_quantity_is_a_trade_of_its_own(funds, price, order):
+    agree_one_fund(desks := Desks())
+    assert desks.report(funds, price, order) is None
+    assert desks.allocate(funds, price, order, "J2") == "MAGR"
+    assert desks.agreed == sorted(nets({"F1": 1000}, "10") + nets(funds, price))
+
+
+def test_a_report_that_repeats_an_agreed_confirmation_is_no_second_trade():
+    agree_one_fund(desks := Desks())
+    assert desks.report({"F1": 1000}, orders="") == "MAGR"
+    assert (desks.agreed, desks.still_open) == (nets({"F1": 1000}, "10"), [])
+
+
+def test_a_block_that_cites_an_agreed_allocation_at_another_price_is_rejected():
+    agree_one_fund(desks := Desks())
+    assert desks.report({"F1": 1000}, "11", "", cites="J1") == "rejected"
+
+
+def send_in_order(desks, order, price):
+    for one in order:
+        if one == "J":
+            desks.allocate(THREE, "2.9", "")
+        else:
+            desks.confirm({one: 1000}, price, cites="")
+
+
+@pytest.mark.parametrize("order", list(permutations(("J", *THREE)))[::3])
+def test_single_confirmations_within_the_tolerance_are_agreed(order):
+    send_in_order(desks := Desks(**TOLERANT), order, "2.90004")
+    assert (desks.agreed, desks.still_open) == (nets(THREE, "2.90004"), [])
+
+
+@pytest.mark.parametrize("rules", [{}, TOLERANT])
+@pytest.mark.parametrize("order", list(permutations(("J", *THREE)))[::5])
+def test_single_confirmations_at_a_wrong_price_are_one_break(order, rules):
+    send_in_order(desks := Desks(**rules), order, "2.9002")
+    last = desks.results[-1]
+    assert (last.status, last.funds_total, desks.agreed) == ("MISM", 3, [])
+    assert [(one.field, one.broker, one.investor) for one in last.block.differences] == [
+        ("price", "2.9002", "2.9")
+    ]
+    assert desks.allocate(THREE, "2.9002", "", "J2") is not None
+    assert (desks.agreed, desks.still_open) == (nets(THREE, "2.9002"), ["J"])
+
+
+def test_two_allocations_that_differ_only_in_price_get_no_guessed_break():
+    desks = Desks()
+    desks.allocate(THREE, "3.1", "", "J2")
+    send_in_order(desks, ("J", *THREE), "3")
+    assert (desks.results, len(desks.still_open)) == ([], 5)
+
+
+def test_an_equal_price_goes_before_one_within_the_tolerance():
+    desks = Desks(**TOLERANT)
+    desks.allocate(THREE, "2.9", "", "J1")
+    desks.allocate(THREE, "2.90004", "", "J2")
+    desks.confirm(THREE, "2.90004", cites="")
+    assert desks.still_open == ["J1"]
+
+
+def test_confirmations_that_leave_their_report_are_still_compared_with_it():
+    desks = Desks()
+    desks.fill(quantity=900)
+    desks.confirm(BOTH, orders="a", cites="")
+    desks.allocate(BOTH, orders="")
+    assert (desks.results[-1].status in ("MISM", "DISQ"), desks.agreed) == (True, [])
+
+
+@pytest.mark.parametrize("sent_before", range(1, 4))
+@pytest.mark.parametrize("order", [("J", *THREE), (*THREE, "J")])
+@pytest.mark.parametrize(
+    ("versions", "price"), [((9, 10), "2.9"), ((9, 10), "2.90004"), ((10, 9), "2.9")], ids=str
+)
+def test_a_trade_that_is_open_during_the_vote_is_agreed(versions, price, order, sent_before):
+    desks = Desks(f"matching/{versions[0]}", **TOLERANT)
+    send_in_order(desks, order[:sent_before], price)
+    desks.replica.contract = f"matching/{versions[1]}"
+    send_in_order(desks, order[sent_before:], price)
+    assert (desks.agreed, desks.still_open) == (nets(THREE, price), [])
