@@ -94,7 +94,7 @@ def test_confirmations_that_leave_their_report_are_still_compared_with_it():
     desks.fill(quantity=900)
     desks.confirm(BOTH, orders="a", cites="")
     desks.allocate(BOTH, orders="")
-    assert (desks.results[-1].status in ("MISM", "DISQ"), desks.agreed) == (True, [])
+    assert (desks.agreed, len(desks.still_open)) == ([], 2)
 
 
 @pytest.mark.parametrize("sent_before", range(1, 4))

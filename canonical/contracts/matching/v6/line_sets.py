@@ -3,7 +3,7 @@
 from collections.abc import Collection, Container, Iterable
 from enum import IntEnum
 from functools import cached_property
-from itertools import chain, product
+from itertools import chain, islice, product
 from typing import NamedTuple
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY
@@ -231,13 +231,22 @@ def _collect_equal_prices(book: Book, side: TradeSide, role: Role) -> dict[str, 
     own = dict.fromkeys(list_side_prices(side))
     if not own or not (tolerance := book.get_price_tolerance(side.terms, side.currency)).allows_deviation:
         return own
-    listed = read_listed(book.state, side, ListingReason.DEAL, "")
-    others = dict.fromkeys(price for one in listed if one.role == role for price in one.prices)
-    pairs = (
-        (one, other, other) if role is Role.INVESTOR else (other, one, other)
-        for one, other in product(own, others)
+    listed = (one for one in read_listed(book.state, side, ListingReason.DEAL, "") if one.role == role)
+    others = dict.fromkeys(price for one in listed for price in one.prices)
+    # The changed sides are not listed yet, nor are confirmations from before the vote for `SAME_TRADE`.
+    lines = side.lines[:1] if role is Role.BROKER else []
+    alone = (
+        one.id
+        for line in lines
+        for one in read_listed(book.state, side, ListingReason.TOTAL, line.figures.quantity)
     )
-    return own | {other: None for broker, investor, other in pairs if is_within(tolerance, broker, investor)}
+    for one in _read_sides(book, side, islice(alone, LISTED_MAX), role):
+        others |= dict.fromkeys(list_side_prices(one))
+
+    def is_equal(ours: str, theirs: str) -> bool:
+        return is_within(tolerance, *((theirs, ours) if role is Role.BROKER else (ours, theirs)))
+
+    return own | {theirs: None for ours, theirs in product(own, others) if is_equal(ours, theirs)}
 
 
 def _read_sides(book: Book, side: TradeSide, names: Iterable[str], role: Role) -> list[TradeSide]:
