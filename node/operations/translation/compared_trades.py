@@ -210,15 +210,18 @@ class ComparedTrades:
     def _build_trade(
         self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]
     ) -> TradeMatch:
-        messages = sides.get(Role.INVESTOR) or sides[Role.BROKER]
-        terms, figures = messages[0].terms, _outline(messages)
-        description = (
-            f"{terms.side.value} {figures['quantity']} of {terms.instrument.isin} on {terms.trade_date}"
-        )
+        description = describe_trade(sides.get(Role.INVESTOR) or sides[Role.BROKER])
         broker, investor = (
             tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role
         )
         return TradeMatch(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
+
+
+def describe_trade(messages: Sequence[TradeMessage]) -> str:
+    """Describe the trade of one side's messages: "buy 1000 of US0378331005 on 2027-01-06"."""
+    terms, quantity = messages[0].terms, _outline(messages)["quantity"]
+    security = terms.instrument.isin or terms.instrument.japan_code
+    return f"{terms.side.value} {quantity} of {security} on {terms.trade_date}"
 
 
 def get_superseded(message: Message) -> str | None:
