@@ -38,7 +38,15 @@ from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
-from canonical.contracts.matching.v6 import erasure, pending, released_reports, rematch, reminders, side
+from canonical.contracts.matching.v6 import (
+    erasure,
+    fund_records,
+    pending,
+    released_reports,
+    rematch,
+    reminders,
+    side,
+)
 from canonical.contracts.matching.v7 import contract as matching_v7
 from canonical.contracts.matching.v8 import contract as matching_v8
 from canonical.contracts.matching.v9 import contract as matching_v9
@@ -193,6 +201,8 @@ RECORDS: dict[str, type[Canonical]] = {
         records_v4.Details,
         records_v4.TradedIn,
         records_v5.AgreedSecurity,
+        fund_records.FundRecord,
+        fund_records.FundTotals,
         side.AgreedRules,
         side.History,
         side.Revision,

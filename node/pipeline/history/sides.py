@@ -4,6 +4,7 @@ import json
 import sqlite3
 from collections.abc import Iterator
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 from canonical.amounts import plain
@@ -27,7 +28,9 @@ from canonical.contracts.facade import (
     lines_of,
     link_key,
     link_text,
+    may_be_part,
     messages_key,
+    read_whole,
 )
 from canonical.contracts.state import View
 from canonical.identifiers import LinkKind
@@ -54,7 +57,14 @@ _OF_DAY = """
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
     """Return the side of a trade with this id, or None."""
     kept = _record(connection, half_key(name)) if name is not None else None
-    return Half.model_validate_json(kept) if kept is not None else None
+    return _parse_side(connection, kept) if kept is not None else None
+
+
+def _parse_side(connection: sqlite3.Connection, text: str) -> Half:
+    """Parse a side's record, and add the funds that a large one keeps in their own."""
+    side = Half.model_validate_json(text)
+    whole = open_state(connection)(half_key(side.id)) if may_be_part(side) else side
+    return whole if isinstance(whole, Half) else side
 
 
 def list_side_ids(connection: sqlite3.Connection, name: str) -> list[str]:
@@ -174,7 +184,7 @@ def find_sides_of_day(
     bounds = (str(prices[0]), str(prices[1])) if prices else (None, None)
     for prefix in economics_keys(alike, {"quantity": ""})[:1]:
         rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), *bounds, order)
-        yield from (Half.model_validate_json(kept) for (kept,) in rows)
+        yield from (_parse_side(connection, kept) for (kept,) in rows)
 
 
 def find_sides_of_security(
@@ -240,7 +250,7 @@ def iter_open_sides(connection: sqlite3.Connection) -> Iterator[Half]:
     """Yield every side that is not agreed, or whose trade has a change that waits for consent."""
     query = """SELECT value FROM main.state WHERE class = 'Half'
         AND (value ->> 'waits' OR value ->> 'agreed' IS NOT TRUE)"""
-    return (Half.model_validate_json(kept) for (kept,) in connection.execute(declare(query, "state")))
+    return (_parse_side(connection, kept) for (kept,) in connection.execute(declare(query, "state")))
 
 
 def open_state(connection: sqlite3.Connection) -> View:
@@ -251,7 +261,7 @@ def open_state(connection: sqlite3.Connection) -> View:
         row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
 
-    return read
+    return partial(read_whole, read)
 
 
 def _record(connection: sqlite3.Connection, key: str) -> str | None:

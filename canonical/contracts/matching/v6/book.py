@@ -85,7 +85,7 @@ class Book:
     """Reads each side once, and writes the changed ones in `close`.
 
     sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
-    version, rules, position: those of the entry that is applied, if any. is_in_tokyo: as for `read_rules`.
+    version, rules, position: those of the entry that is applied, if any. The rest is as in `Context`.
     """
 
     def __init__(
@@ -98,8 +98,9 @@ class Book:
         position: int = 0,
         *,
         is_in_tokyo: bool = False,
+        omitted: Mapping[str, Decimal] | None = None,
     ) -> None:
-        self._is_in_tokyo = is_in_tokyo
+        self._is_in_tokyo, self._omitted = is_in_tokyo, omitted or {}
         self.state, self.broker, self.investor = state, broker, investor
         self._version, self._rules, self._position, self._split = version, rules, position, 0
         self.relationship = f"{broker}/{investor}"
@@ -174,7 +175,11 @@ class Book:
             return None
         if name not in self.sides:
             stored = self.state.get(side_key(name), StoredSide)
-            self.sides[name] = TradeSide(self.state, stored, self._read_phase(stored)) if stored else None
+            side = self.sides[name] = (
+                TradeSide(self.state, stored, self._read_phase(stored)) if stored else None
+            )
+            if side is not None and name in self._omitted:
+                side.omitted = self._omitted[name]
         return self.sides[name]
 
     def _read_phase(self, stored: StoredSide) -> Phase:

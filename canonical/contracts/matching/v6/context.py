@@ -3,9 +3,10 @@
 A trade's market is that of `terms.market_country`, which the sender's node sets, or else that of its ISIN.
 """
 
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, time
+from decimal import Decimal
 from typing import Any, Final
 
 from canonical.calendar import Calendar
@@ -32,6 +33,7 @@ class Context:
     """An entry with its relationship's rules, the version's id, and the market of its trade, if any.
 
     version: the number of the matching version, which selects the `features`.
+    omitted: by side, the quantity of the funds that an excerpt of its trade leaves out (`fund_steps`).
     """
 
     entry: Entry
@@ -39,6 +41,7 @@ class Context:
     contract: str
     market: Market | None = None
     version: int = 6
+    omitted: Mapping[str, Decimal] = field(default_factory=dict)
 
     @property
     def local_time(self) -> datetime:
@@ -74,6 +77,7 @@ class Context:
             self.rules,
             self.entry.position,
             is_in_tokyo=self._is_in_tokyo,
+            omitted=self.omitted,
         )
 
     def identify(self, subject: str) -> dict[str, Any]:

@@ -46,6 +46,7 @@ class Feature(Enum):
     FEE_TOLERANCE = auto()
     EQUAL_BOOKS = auto()
     SAME_TRADE = auto()
+    FUND_RECORDS = auto()
 
 
 FIRST_VERSION: Final = {
@@ -114,6 +115,8 @@ FIRST_VERSION: Final = {
     Feature.EQUAL_BOOKS: 9,
     # Prices within the tolerance pair, and only a citation or a repetition joins an agreed trade.
     Feature.SAME_TRADE: 10,
+    # A large block's single confirmations have their own records, and are decided one by one.
+    Feature.FUND_RECORDS: 10,
 }
 """The first version with each feature."""
 
