@@ -193,6 +193,8 @@ def _names_in(submission: Submission) -> set[str]:
         is_unnamed = UNNUMBERED.fullmatch(message.reference) or is_generated(message.reference)
         if is_unnamed and isinstance(message, AllocationInstruction | ExecutionNotice):
             names.add(_build_price_key(message.terms.instrument.isin, message.block.price.value))
+        if message.kind in (Kind.EXECUTION_NOTICE, Kind.CANCELLATION):
+            names.update(name_notices(link.value) for link in message.links)
         if message.kind is Kind.CANCELLATION:
             names.add(_ANY_CANCELLATION)
         elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
@@ -201,6 +203,11 @@ def _names_in(submission: Submission) -> set[str]:
     if isinstance(first, ExecutionNotice) and (others or not first.links):
         names.add(_name_deal(first, is_implied=bool(others)))
     return {name for name in names if name}
+
+
+def name_notices(link: str) -> str:
+    """Return the key of the notices and cancellations with a link's value, without its confirmations."""
+    return f"{link}\nnotices"
 
 
 def _name_deal(notice: ExecutionNotice, *, is_implied: bool) -> str:

@@ -60,6 +60,12 @@ def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
     return _parse_side(connection, kept) if kept is not None else None
 
 
+def load_head(connection: sqlite3.Connection, name: str) -> Half | None:
+    """Return a side with all its notices and reports. A large one may lack single confirmations."""
+    kept = _record(connection, half_key(name))
+    return Half.model_validate_json(kept) if kept is not None else None
+
+
 def _parse_side(connection: sqlite3.Connection, text: str) -> Half:
     """Parse a side's record, and add the funds that a large one keeps in their own."""
     side = Half.model_validate_json(text)

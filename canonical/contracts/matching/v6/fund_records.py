@@ -89,6 +89,11 @@ def read_whole(stored: View, key: str) -> Canonical | None:
     return WholeView(stored)(key)
 
 
+def read_head(view: View, side: str) -> StoredSide | None:
+    """Return a side for a reader that needs none of its messages, which spares reading its funds."""
+    return Working(view.stored if isinstance(view, WholeView) else view).get(side_key(side), StoredSide)
+
+
 def read_after(before: View, changes: Mapping[str, Canonical | None]) -> "WholeView":
     """Return the state after an entry's changes, as they are stored."""
     return WholeView(lambda key: changes[key] if key in changes else before(key))
@@ -112,12 +117,12 @@ class WholeView:
     """A view in which each side and report is whole. It also turns changes of those into stored ones."""
 
     def __init__(self, stored: View) -> None:
-        self._stored = stored
+        self.stored = stored
         self._funds: dict[str, tuple[FundTotals, list[FundRecord]]] = {}  # of the sides read so far
 
     def __call__(self, key: str) -> Canonical | None:
         """Return the whole record at a key."""
-        record = self._stored(key)
+        record = self.stored(key)
         if not may_be_part(record):
             return record
         if isinstance(record, StoredSide):
@@ -126,9 +131,9 @@ class WholeView:
             # An entry's changes may lie over a view that is whole already.
             return add_funds(record if is_head(record) else _split(record)[0], found[1])
         assert isinstance(record, LastReport), "the only other record with parts"
-        first = self._stored(side_key(key.split("/")[1]))
+        first = self.stored(side_key(key.split("/")[1]))
         if isinstance(first, StoredSide) and first.role is Role.INVESTOR and first.other:
-            first = self._stored(side_key(first.other))
+            first = self.stored(side_key(first.other))
         if not isinstance(first, StoredSide) or not (found := self._read_funds(first)):
             return record
         if found[0].matched is None:
@@ -138,7 +143,7 @@ class WholeView:
 
     def _read_funds(self, head: StoredSide) -> tuple[FundTotals, list[FundRecord]] | None:
         if head.id not in self._funds and may_be_part(head):
-            state = Working(self._stored)
+            state = Working(self.stored)
             if (totals := state.get(totals_key(head.id), FundTotals)) is not None:
                 keys = (fund_key(head.id, number) for number in range(HEAD_STATEMENTS, totals.count))
                 self._funds[head.id] = totals, [state.must(key, FundRecord) for key in keys]
