@@ -41,7 +41,7 @@ async def test_sessions_whose_joined_comp_ids_are_equal_keep_their_own_numbers(t
                 assert [(value(raw, 35), value(raw, 34)) for raw in client.heard] == [("A", str(start))]
                 await client.close()
             # A session counts a message only once the node has stored it, which is after its arrival.
-            await until(lambda: sum(read_expected_numbers(sessions, tmp_path)) == 3 + 9 * start)  # noqa: B023
+            await until(lambda due=3 + 9 * start: sum(read_expected_numbers(sessions, tmp_path)) == due)
     assert read_next_numbers(tmp_path, "FIX.4.4-SP_1-OMS.NY")[1] == 9
     assert read_expected_numbers(sessions, tmp_path) == [5, 7, 9]
     assert not copied_files(sessions[0], tmp_path) & copied_files(sessions[1], tmp_path)
