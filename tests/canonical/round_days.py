@@ -13,8 +13,10 @@ from canonical.contracts import NEWEST
 
 BROKER_STYLES = ("block", "singles", "fund blocks", "running totals")
 MANAGER_STYLES = ("block", "fund blocks", "affirms")
-NEAR = Decimal("0.00004")
-_PRICE, _AMOUNT = ({"code": "MNMX", "below": one, "above": one, "holds": "broker"} for one in ("0.0001", "5"))
+NEAR = Decimal("0.004")  # more than a rounded average
+_PRICE, _AMOUNT = (
+    {"code": "MNMX", "below": one, "above": one, "holds": "broker"} for one in ("0.005", "5000")
+)
 TOLERANT = {
     "compare": {"block": {"price": _PRICE}, "fund": {"price": _PRICE, "net": _AMOUNT, "gross": _AMOUNT}}
 }

@@ -33,7 +33,7 @@ from canonical.contracts.matching.v6.revisions import (
     assess_open,
     preserve_revision,
 )
-from canonical.contracts.matching.v6.same_trade import is_same_deal
+from canonical.contracts.matching.v6.same_trade import Sameness, compare_outlines, is_same_deal, outline_side
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import (
     Change,
@@ -408,6 +408,10 @@ def _find_affirmed(book: Book, own: TradeSide) -> TradeSide | None:
             for kind in list_shared_kinds(own.names, side.names)
         ):
             return True
+        # Without a link, another split of the same quantity is another trade.
+        if book.has(Feature.SAME_TRADE) and not list_shared_kinds(own.names, side.names):
+            if compare_outlines(book, outline_side(side), outline_side(own)) is Sameness.OTHER_TRADE:
+                return False
         return is_same_deal(own.terms, side.terms) and own.get_figure("quantity") == side.get_figure(
             "quantity"
         )

@@ -47,6 +47,14 @@ def test_a_block_that_cites_an_agreed_allocation_at_another_price_is_rejected():
     assert desks.report({"F1": 1000}, "11", "", cites="J1") == "rejected"
 
 
+def test_an_allocation_with_another_split_does_not_join_an_affirmed_block():
+    desks = Desks(agreeing={"own_figures_first": False})
+    desks.report({"F1": 500, "F2": 500}, orders="", name="S1")
+    assert desks.affirm("S1") == "MAGR"
+    desks.allocate({"F1": 500, "F3": 500}, orders="")
+    assert desks.report({"F1": 500, "F3": 500}, orders="", name="S2") == "MAGR"
+
+
 def send_in_order(desks, order, price):
     for one in order:
         if one == "J":
@@ -64,14 +72,14 @@ def test_single_confirmations_within_the_tolerance_are_agreed(order):
 @pytest.mark.parametrize("rules", [{}, TOLERANT])
 @pytest.mark.parametrize("order", list(permutations(("J", *THREE)))[::5])
 def test_single_confirmations_at_a_wrong_price_are_one_break(order, rules):
-    send_in_order(desks := Desks(**rules), order, "2.9002")
+    send_in_order(desks := Desks(**rules), order, "2.91")
     last = desks.results[-1]
     assert (last.status, last.funds_total, desks.agreed) == ("MISM", 3, [])
     assert [(one.field, one.broker, one.investor) for one in last.block.differences] == [
-        ("price", "2.9002", "2.9")
+        ("price", "2.91", "2.9")
     ]
-    assert desks.allocate(THREE, "2.9002", "", "J2") is not None
-    assert (desks.agreed, desks.still_open) == (nets(THREE, "2.9002"), ["J"])
+    assert desks.allocate(THREE, "2.91", "", "J2") is not None
+    assert (desks.agreed, desks.still_open) == (nets(THREE, "2.91"), ["J"])
 
 
 def test_two_allocations_that_differ_only_in_price_get_no_guessed_break():
