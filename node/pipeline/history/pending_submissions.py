@@ -78,7 +78,7 @@ def find_pending(connection: sqlite3.Connection, sender: str, *names: str) -> It
         texts = [json.dumps(name.partition("\n")[0], ensure_ascii=False) for name in names]
         bodies = outbox_table.search_submissions(connection, sender, texts)
     found = (SUBMISSION.validate_json(body) for body in bodies)
-    return (one for one in found if not _names_in(one).isdisjoint(names))
+    return (one for one in found if not list_keys(one).isdisjoint(names))
 
 
 def list_pending_bodies(connection: sqlite3.Connection, sender: str, *keys: str) -> list[bytes]:
@@ -173,11 +173,11 @@ def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
         for statement in _TABLE:
             connection.execute(statement)
         new = fetch_all(connection, _NEW, sender)
-    if rows := [(sender, name, row) for row, body in new for name in _names_in(parse_recent(body.decode()))]:
+    if rows := [(sender, name, row) for row, body in new for name in list_keys(parse_recent(body.decode()))]:
         connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
 
 
-def _names_in(submission: Submission) -> set[str]:
+def list_keys(submission: Submission) -> set[str]:
     """Return a submission's lookup keys. Synthetic keys are multi-line, unlike real references."""
     names: set[str | None] = set()
     for message in submission.messages:

@@ -10,6 +10,7 @@ from functools import partial
 
 from canonical.identifiers import Party
 from canonical.message import Cancellation, Message
+from node.pipeline.history.dated_names import add_date, remove_date
 from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
@@ -192,7 +193,7 @@ def _classify_cancellation(
     sent: SentTrades, rows: RowIdentity, reference: str, earlier: Sequence[SentTrade]
 ) -> Verdict:
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
-        if not earlier and rows.holds_state and _list_elsewhere(sent, rows.targets[0]):
+        if not earlier and rows.holds_state and _list_elsewhere(sent, rows, rows.targets[0]):
             return Verdict(Mark.CANCEL, Fit.OTHER_COUNTERPARTY, details={"stated": rows.targets[0]})
         return _classify_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
@@ -250,10 +251,18 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
     return _without_siblings(sent, rows, sent.search(own, is_similar))
 
 
-def _list_elsewhere(sent: SentTrades, number: str) -> list[SentTrade]:
-    """List the trades that are in force under a number with other counterparties."""
-    found = (one.find_current(number) for one, _ in sent.iter_other_counterparties(number))
-    return list(filter(None, found))
+def _list_elsewhere(sent: SentTrades, rows: RowIdentity, number: str) -> list[SentTrade]:
+    """List the trades that are in force under a number with other counterparties.
+
+    A number may have recurred with only one of them, so the same day's trade may have a date in its name.
+    """
+    stem, day = remove_date(number), rows.figures.trade_date
+    return [
+        trade
+        for name in dict.fromkeys((number, stem, add_date(stem, day)) if day else (number,))
+        for other, _ in sent.iter_other_counterparties(name)
+        if (trade := other.find_current(name)) and (name == number or trade.figures.trade_date == day)
+    ]
 
 
 def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
@@ -292,7 +301,7 @@ def _classify_first_booking(sent: SentTrades, rows: RowIdentity, reference: str)
     if rows.start != NEW and not is_own_state:
         return Verdict(Mark.AMEND, Fit.UNSENT)
     # If the firm has changed a trade's counterparty, booking it as new would leave both trades in force.
-    elsewhere = _list_elsewhere(sent, reference) if rows.is_numbered else []
+    elsewhere = _list_elsewhere(sent, rows, reference) if rows.is_numbered else []
     if elsewhere and (rows.is_restated or rows.start == AMEND):
         mark = Mark.STATE if rows.is_restated else Mark.AMEND
         return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": reference})

@@ -55,6 +55,8 @@ class SentTrades:
     """A firm's trades with one counterparty, as they will stand once its own requests are granted.
 
     find_pending: gives at least those submissions in the outbox that may repeat some figures.
+    is_upload: a person decides, so a mere resemblance is worth a question, and one of two equal trades can
+    be offered for cancellation. A link would have to reject both. See also `find_versions`.
     cancelled: counterparty and reference of the trades that an upload is about to cancel.
     repeated: those of the trades in force that an upload states again.
     """

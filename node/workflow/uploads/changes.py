@@ -19,9 +19,11 @@ from canonical.submission import Submission
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.pending_submissions import iter_pending_submissions
 from node.pipeline.history.versions import Messages
+from node.pipeline.inbound.register.upload_namer import UploadNamer
 from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
@@ -110,6 +112,8 @@ class ChangeFinder:
     def preview_all(self, drafts: Sequence[Draft]) -> tuple[PreviewedTrade, ...]:
         """Return what sending each draft does. A cancellation that is rebooked is part of that correction."""
         shown = [one for one in drafts if not (one.cancels and one.successor)]
+        namer = UploadNamer(self._connection, self._client)
+        shown = [one if one.errors else namer.name(one, self._identities[one.line]) for one in shown]
         for draft in (one for one in shown if one.messages and not one.errors):
             if stated := self._open_sent(draft).find_current(draft.reference):
                 self._repeated.add((draft.terms[COUNTERPARTY], stated.reference))
@@ -246,7 +250,7 @@ class ChangeFinder:
 def _separate_reference(draft: Draft, stated: UploadedTrade) -> str:
     """Return the reference for a trade whose number is taken: the same whenever it is uploaded again."""
     content = canonical_bytes(draft.messages[0].model_copy(update={"remarks": None})).decode()
-    return generate_reference({}, f"{stated.reference} {content}")
+    return generate_reference({}, remove_date(f"{stated.reference} {content}"))
 
 
 def _is_covered(trade: UploadedTrade, sent: Sequence[SentTrade]) -> bool:
