@@ -5,6 +5,7 @@ from itertools import permutations
 import pytest
 from round_days import TOLERANT, draw_day, find_fault, play_day
 from scenes.trading.order_desks import BOTH, Desks, nets
+from scenes.trading.trades import BROKER
 
 THREE = {"F1": 1000, "F2": 1000, "F3": 1000}
 
@@ -116,3 +117,67 @@ def test_a_trade_that_is_open_during_the_vote_is_agreed(versions, price, order, 
     desks.replica.contract = f"matching/{versions[1]}"
     send_in_order(desks, order[sent_before:], price)
     assert (desks.agreed, desks.still_open) == (nets(THREE, price), [])
+
+
+def test_a_block_within_the_tolerance_of_the_brokers_own_agreed_price_is_another_trade():
+    desks = Desks(**TOLERANT)
+    desks.allocate(BOTH, "2.5", "", "J1")
+    desks.confirm(BOTH, "2.5", cites="")
+    assert desks.report(BOTH, "2.5001", "") is None
+    assert desks.allocate(BOTH, "2.5001", "", "J2") == "MAGR"
+
+
+@pytest.mark.parametrize("order", list(permutations(("J", "F1", "F2"))))
+def test_one_uncited_confirmation_at_a_wrong_price_is_a_break_until_the_right_one_comes(order):
+    desks = Desks()
+    for one in order:
+        if one == "J":
+            desks.allocate(BOTH, "2.9", "")
+        else:
+            desks.confirm({one: BOTH[one]}, "2.9" if one == "F1" else "2.95", cites="")
+    assert (desks.results[-1].status, len(desks.still_open), desks.agreed) == ("MISM", 2, [])
+    desks.confirm({"F2": 400}, "2.9", cites="", name="N")
+    assert (desks.agreed, desks.still_open) == (nets(BOTH, "2.9"), ["KF2"])
+
+
+@pytest.mark.parametrize("order", list(permutations(("J", "report", "singles"))))
+def test_a_report_and_its_uncited_confirmations_count_once(order):
+    desks = Desks()
+    steps = {
+        "J": lambda: desks.allocate(orders=""),
+        "report": lambda: desks.report(orders=""),
+        "singles": lambda: desks.confirm(cites=""),
+    }
+    for one in order:
+        steps[one]()
+    desks.allocate(orders="", name="J2")
+    assert (desks.agreed, desks.rejections) == (nets(BOTH, "10"), [])
+
+
+def test_confirmations_that_an_allocation_awaits_repeat_no_report():
+    desks = Desks()
+    desks.allocate(orders="")
+    desks.report(orders="")
+    desks.allocate(orders="", name="J2")
+    desks.confirm(cites="")
+    assert desks.agreed == sorted(2 * nets(BOTH, "10"))
+
+
+def test_the_nearest_price_within_the_tolerance_pairs():
+    desks = Desks(**TOLERANT)
+    for name, price in (("J1", "2.502"), ("J2", "2.507")):
+        desks.allocate(BOTH, price, "", name)
+    for name, price in (("S2", "2.505"), ("S1", "2.5")):
+        desks.report(BOTH, price, "", name=name)
+    assert (len(desks.agreed), desks.still_open) == (4, [])
+
+
+@pytest.mark.parametrize(("price", "expected"), [("2.604", "2.6"), ("2.61", "2.5")])
+def test_a_rebooking_within_the_tolerance_completes_an_amendment(price, expected):
+    desks = Desks(**TOLERANT)
+    desks.allocate(BOTH, "2.504", "")
+    desks.report(BOTH, "2.5", "")
+    desks.send(BROKER, "cancellation", "X", cancels="S")
+    desks.report(BOTH, "2.6", "", name="S2")
+    desks.allocate(BOTH, price, "", "J2", replaces="J")
+    assert desks.agreed == nets(BOTH, expected)

@@ -34,12 +34,14 @@ class ComparedTrades:
         self._run, self._codes = run, codes
         self._originals = {
             (message.kind, message.reference): message
-            for statement in statements
-            for message in statement.messages
+            for statement in reversed(statements)  # a second use of a reference is rejected
+            for message in reversed(statement.messages)
             if isinstance(message, TradeMessage)
         }
         self._statements = {
-            (message.kind, message.reference): each for each in statements for message in each.messages
+            (message.kind, message.reference): each
+            for each in reversed(statements)
+            for message in each.messages
         }
         self._changes = {
             (each.sender, earlier): each.messages[0]
@@ -48,7 +50,7 @@ class ComparedTrades:
         }
         self._cancelled = [
             message
-            for message in self._originals.values()
+            for message in reversed(self._originals.values())
             if isinstance(self._get_change(message), Cancellation)
         ]
         self._seen = set[str]()
@@ -74,6 +76,8 @@ class ComparedTrades:
             sides = self._load_sides(name)
             if len(sides) == len(Role):
                 yield self._describe_paired(results[name], sides)
+            elif sides and name in results and results[name].status is TradeStatus.MATCH_AGREED:
+                yield self._build_trade(sides, "agreed", [*self._compare_statuses(sides)])  # by affirmation
             elif sides:
                 lone[name] = sides
         yield from self._describe_unpaired(lone)

@@ -1,6 +1,6 @@
 """Reads a side as a set of lines, and finds the sides that may have equal ones. `lines` pairs by them."""
 
-from collections.abc import Collection, Container, Iterable
+from collections.abc import Collection, Container, Iterable, Sequence
 from enum import IntEnum
 from functools import cached_property
 from itertools import chain, islice, product
@@ -13,7 +13,6 @@ from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import STEP_OUT
 from canonical.contracts.matching.v6.line_index import (
     ListingReason,
-    collect_prices,
     get_line_price,
     list_side_prices,
     name_funds,
@@ -105,6 +104,13 @@ class Allocation:
         """Return whether it has all of some confirmed lines."""
         return self.parts.keys() >= self.read_keys(lines)
 
+    def lacks(self, lines: Sequence[Line]) -> bool:
+        """Return whether it has some lines, and its counterpart has confirmed none of them."""
+        own = self._book.find(self.side.counterpart)
+        return self.has(lines) and (
+            own is None or self.read_keys(lines).isdisjoint(self.read_keys(own.lines))
+        )
+
     def needs_any(self, lines: Iterable[Line]) -> bool:
         """Return whether it has one of some confirmed lines, which is not stepped out."""
         return not self.needed.isdisjoint(self.read_keys(lines))
@@ -191,21 +197,17 @@ def list_by_funds(book: Book, side: TradeSide) -> list[TradeSide]:
     return [other for other in near if not other.is_locked and not contradict(side.names, other.names)]
 
 
-def list_loose_singles(book: Book, investor: TradeSide, changed: TradeSide) -> dict[str, list[Single]]:
-    """List the unpaired single confirmations that may have an allocation's funds, by their price."""
-    seeds = [changed] if changed.role is Role.BROKER else list_by_funds(book, investor)
-    prices = dict.fromkeys(price for one in seeds if one.block is None for price in list_side_prices(one))
-    found: dict[str, list[Single]] = {}
-    for price in prices:
-        names = _search_listings(book, investor, Role.BROKER, [(ListingReason.BLOCKLESS, price)])
-        found[price] = [
-            single
-            for one in _read_sides(book, investor, names, Role.BROKER)
-            if not (one.block or one.counterpart or one.responses or contradict(investor.names, one.names))
-            for single in list_singles(one)
-            if list(collect_prices(single.lines)) == [price]
-        ]
-    return found
+def list_loose_singles(book: Book, investor: TradeSide, changed: TradeSide) -> list[Single]:
+    """List the unpaired and unanswered single confirmations that may have an allocation's funds."""
+    seeds = (one for one in (changed, *list_by_funds(book, investor)) if not (one.block or one.counterpart))
+    prices = dict.fromkeys(price for one in seeds for price in list_side_prices(one))
+    names = _search_listings(book, investor, Role.BROKER, product([ListingReason.BLOCKLESS], prices))
+    return [
+        single
+        for one in _read_sides(book, investor, names, Role.BROKER)
+        if not (one.block or one.counterpart or one.responses or contradict(investor.names, one.names))
+        for single in list_singles(one)
+    ]
 
 
 def list_affirmed(book: Book, side: TradeSide) -> list[TradeSide]:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
-from canonical.contracts.matching.v6.line_index import collect_prices, is_reported_alone
+from canonical.contracts.matching.v6.line_index import collect_prices, get_line_price, is_reported_alone
 from canonical.contracts.matching.v6.line_sets import (
     Allocation,
     LineKey,
@@ -20,6 +20,7 @@ from canonical.contracts.matching.v6.links import contradict, filter_orders, lis
 from canonical.contracts.matching.v6.pairing import rank_pair
 from canonical.contracts.matching.v6.same_trade import (
     collect_funds,
+    is_paired_by_chance,
     is_same_deal,
     is_same_price,
 )
@@ -219,34 +220,38 @@ def _gather(book: Book, whole: TradeSide | None, singles: Sequence[Single]) -> T
 
 
 def pair_at_other_price(book: Book, side: TradeSide) -> None:
-    """Pair an allocation with leftover confirmations of exactly its funds at one other price: a break.
+    """Complete an allocation with leftover confirmations of its funds at other prices, so that a break shows.
 
-    side: unpaired; the allocation or one of the confirmations. They part again for an equal counterpart.
+    side: an open one that has changed. The confirmations part again for an equal counterpart.
     """
     if side.role is Role.BROKER and side.block is not None:
         return
-    found = []
-    for investor in (side,) if side.role is Role.INVESTOR else list_by_funds(book, side):
-        is_free = not (investor.counterpart or investor.candidates or investor.was_agreed)
-        loose = list_loose_singles(book, investor, side) if is_free and len(investor.lines) > 1 else {}
-        for singles in loose.values():
-            wanted = set(collect_funds(investor.lines))
-            if (chosen := _choose_funds(wanted, singles)) is not None:
-                found.append((investor, chosen))
-    # A tie is reported as lone sides, and never guessed.
+    own = book.find_by_role(side, Role.INVESTOR)
+    candidates = (own,) if own else list_by_funds(book, side)
+    found = [(one, chosen) for one in candidates if (chosen := _choose_leftovers(book, one, side))]
+    # A tie is left as lone sides, and never guessed.
     if len(found) == 1:
         investor, chosen = found[0]
-        book.pair(_gather(book, None, chosen), investor)
+        switch_pair(book, _gather(book, book.find(investor.counterpart), chosen), investor)
 
 
-def _choose_funds(wanted: set[tuple[str, str]], singles: Iterable[Single]) -> list[Single] | None:
-    """Choose the first confirmation of each fund and quantity; None unless all have one."""
-    chosen = []
-    for one in singles:
-        if (funds := collect_funds(one.lines)) <= wanted:
-            wanted -= funds
+def _choose_leftovers(book: Book, investor: TradeSide, changed: TradeSide) -> list[Single]:
+    """Choose a loose confirmation for each fund that an allocation lacks; none unless all have one price."""
+    own = book.find(investor.counterpart)
+    if investor.candidates or investor.was_agreed or (own and (own.block or is_paired_by_chance(book, own))):
+        return []
+    if not (loose := list_loose_singles(book, investor, changed)) or len(investor.lines) <= 1:
+        return []
+    confirmed, chosen = own.accounts if own else set(), list[Single]()
+    wanted = {fund for fund in collect_funds(investor.lines) if fund[0] not in confirmed}
+    prices = dict[tuple[str, str], set[str | None]]()
+    for one in (one for one in loose if collect_funds(one.lines) <= wanted):
+        if prices.keys().isdisjoint(collect_funds(one.lines)):
             chosen.append(one)
-    return None if wanted else chosen
+        for line in one.lines:
+            prices.setdefault((line.account, line.figures.quantity), set()).add(get_line_price(line))
+    is_complete = {fund for one in chosen for fund in collect_funds(one.lines)} == wanted
+    return chosen if is_complete and all(len(one) == 1 for one in prices.values()) else []
 
 
 def find_awaiting(
@@ -266,9 +271,5 @@ def find_awaiting(
     if book.has(Feature.SAME_TRADE) and not found:
         stated = lines[0].figures.values
         found = [one for one in sides if one.block and is_same_price(book, one.terms, stated, one.block)]
-    for side in (one for one in found if is_same_deal(one.terms, single.header.terms)):
-        allocation, own = Allocation(book, side), book.find(side.counterpart)
-        is_lacking = own is None or allocation.read_keys(lines).isdisjoint(allocation.read_keys(own.lines))
-        if is_lacking and allocation.has(lines):
-            return side
-    return None
+    same = (one for one in found if is_same_deal(one.terms, single.header.terms))
+    return next((one for one in same if Allocation(book, one).lacks(lines)), None)

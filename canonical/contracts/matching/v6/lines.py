@@ -90,7 +90,7 @@ def pair_by_lines(book: Book) -> None:
     for side in book.list_touched():
         _pair_by_total(book, side)
     for side in book.list_touched() if book.has(Feature.SAME_TRADE) else ():
-        if book.find(side.id) and _is_alone(side):
+        if _is_open(book, side) and not side.candidates:
             pair_at_other_price(book, side)
 
 
@@ -111,7 +111,9 @@ def _regroup(book: Book, side: TradeSide) -> bool:
         has_changed = _take_allocations(book, side, side)
         # Its present counterpart has the first choice of its confirmations.
         if book.has(Feature.EQUAL_BOOKS) and len(near) > 1:
-            near = sorted(near, key=lambda one: names_changing_order(book, one))
+            near = sorted(
+                near, key=lambda one: (names_changing_order(book, one), _measure_gap(book, side, one))
+            )
         investors = list(dict.fromkeys([own, *near] if own else near))
     else:
         # A single fund may be the last one that a broker's side has waited for.
@@ -124,6 +126,14 @@ def _regroup(book: Book, side: TradeSide) -> bool:
         if _is_settled(book, side):
             break
     return has_changed
+
+
+def _measure_gap(book: Book, broker: TradeSide, investor: TradeSide) -> Decimal:
+    """Return how far apart two sides' prices are, so that the nearest within a tolerance comes first."""
+    ours = broker.block or broker.find_fund_price()
+    if not (book.has(Feature.SAME_TRADE) and ours and investor.block):
+        return Decimal(0)
+    return abs(Decimal(ours["price"]) - Decimal(investor.block["price"]))
 
 
 def _add_linked_singles(book: Book, investor: TradeSide, near: list[TradeSide]) -> None:

@@ -39,6 +39,7 @@ from canonical.contracts.matching.v6.repetition import (
     is_spare,
     map_singles,
     note_repetition,
+    take_uncited_singles,
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
 from canonical.contracts.matching.v6.side import SupersededPart, TradeSide
@@ -172,6 +173,8 @@ class Processor:
         """Add a statement to a side, so that each part counts once."""
         book = self._book
         if new.is_report:
+            if book.has(Feature.SAME_TRADE) and not (side.stored.statements or message.links):
+                take_uncited_singles(book, side, new)
             if self._singles is not None:
                 new = carry_repetitions(book, side, self._singles, new)
             new = drop_confirmed(new, side)

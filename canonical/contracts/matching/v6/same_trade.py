@@ -61,6 +61,9 @@ def compare_outlines(book: Book, ours: Outline, theirs: Outline) -> Sameness:
     average, booked = (ours.price, theirs.price) if ours.is_executed else (theirs.price, ours.price)
     if (ours.is_executed or theirs.is_executed) and book.fits_average(ours.terms, average, booked):
         return Sameness.SAME
+    # The tolerance is between the parties: each knows its own price.
+    if ours.role is theirs.role and ours.price["price"] != theirs.price["price"]:
+        return Sameness.OTHER_PRICE
     prices = (ours.price, theirs.price) if ours.role is Role.BROKER else (theirs.price, ours.price)
     return Sameness.SAME if is_same_price(book, ours.terms, *prices) else Sameness.OTHER_PRICE
 

@@ -245,8 +245,9 @@ class TradeSide:
 
     @property
     def currency(self) -> str:
-        """The currency of its price. It must have a statement."""
-        return (self.block or self.lines[0].figures.values)["currency"]
+        """The currency of its price; XXX if it states none."""
+        stated = self.block or next((one.figures.values for one in self.lines), {})
+        return stated.get("currency", "XXX")
 
     def get_figure(self, name: str) -> str | None:
         """Return a figure of its block, if it states one."""

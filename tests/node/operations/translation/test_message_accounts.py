@@ -96,3 +96,12 @@ def test_an_affirmation_is_listed_with_its_trade_or_rejected():
     found = compare([allocate("A1"), affirm("C1"), affirm("C9")], [confirm("C1")])
     [trade], [problem] = found.trades, found.problems
     assert (len(trade.investor), problem.rule, found.matches) == (2, "unknown_reference", False)
+
+
+def test_a_rejected_second_use_of_a_reference_changes_no_verdict():
+    found = compare([allocate("A1")], [confirm("C1"), confirm("C1", 2700)])
+    assert ([one.verdict for one in found.trades], len(found.problems)) == (["agreed"], 1)
+
+
+def test_a_confirmation_with_its_affirmation_is_agreed():
+    assert [one.verdict for one in compare([affirm("C1")], [confirm("C1")]).trades] == ["agreed"]
