@@ -31,6 +31,7 @@ from canonical.contracts.facade import (
     may_be_part,
     messages_key,
     read_whole,
+    relationship,
 )
 from canonical.contracts.state import View
 from canonical.identifiers import LinkKind
@@ -52,6 +53,7 @@ _OF_DAY = """
         WHERE (CAST(stated.value ->> '$.block.price' AS REAL) BETWEEN ?3 AND ?4) IS NOT FALSE
         OR instr(stated.value -> '$.links', substr(json_quote(?5), 2)) AND ?5 <> ''))
 """
+_OF_PATTERN = "SELECT value FROM state WHERE key > 'economics/' AND key < 'economics0' AND key GLOB ?"
 
 
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
@@ -212,6 +214,18 @@ def find_sides_of_security(
             )  # a date begins with a digit, as a quantity does
             rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), None, None, "")
             yield from (Half.model_validate_json(kept) for kept in dict.fromkeys(kept for (kept,) in rows))
+
+
+def find_own_sides(
+    connection: sqlite3.Connection, lei: str, role: Role, side: str, quantity: Decimal
+) -> Iterator[Half]:
+    """Yield a firm's unarchived purchases or sales of a quantity, with any counterparty, security or date."""
+    between = relationship(lei, "*") if role is Role.BROKER else relationship("*", lei)
+    pattern = f"economics/{between}/{side}/*/{plain(quantity)}"
+    rows = fetch_all(connection, declare(_OF_PATTERN, "state"), pattern)
+    names = (half_of(card) for (kept,) in rows for card in Index.model_validate_json(kept).cards)
+    found = (load_side(connection, name) for name in dict.fromkeys(names))
+    yield from (one for one in found if one and one.role is role)
 
 
 def find_message_records(

@@ -308,10 +308,11 @@ def _classify_first_booking(sent: SentTrades, rows: RowIdentity, reference: str)
     # A firm may number trades for each counterparty, but then two with one number have other funds or terms.
     if moved := [one for one in elsewhere if rows.figures.may_be_moved(one.figures, sent.own.role)]:
         return Verdict(Mark.NEW, Fit.OTHER_COUNTERPARTY, moved[:1])
-    verdict, similar = (
-        _classify_new(sent, rows),
-        [one for one in elsewhere if one.figures.isin == rows.figures.isin],
-    )
+    verdict, own = _classify_new(sent, rows), rows.figures
+    dropped = [
+        one for one in elsewhere if one.figures.trade_date == own.trade_date and sent.has_left_file(one)
+    ]
+    similar = dropped or [one for one in elsewhere if one.figures.isin == own.isin]
     return (
         Verdict(Mark.NEW, Fit.NUMBER_ELSEWHERE, similar[:1])
         if similar and verdict.fit is Fit.UNSENT

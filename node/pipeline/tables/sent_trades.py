@@ -21,6 +21,7 @@ from node.pipeline.history.own_references import find_accepted, is_generated
 from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
+    find_own_sides,
     find_sides_of_day,
     find_sides_of_quantity,
     find_sides_of_security,
@@ -54,7 +55,7 @@ class SentTrade:
 class SentTrades:
     """A firm's trades with one counterparty, as they will stand once its own requests are granted.
 
-    find_pending: gives at least those submissions in the outbox that may repeat some figures.
+    find_pending: gives at least those submissions in the outbox that some figures may repeat or correct.
     is_upload: a person decides, so a mere resemblance is worth a question, and one of two equal trades can
     be offered for cancellation. A link would have to reject both. See also `find_versions`.
     cancelled: counterparty and reference of the trades that an upload is about to cancel.
@@ -218,24 +219,33 @@ class SentTrades:
         ]
 
     def list_dropped(self, figures: TradeFigures) -> list[SentTrade]:
-        """List the unnumbered trades that figures may correct, if an upload omits them but repeats others."""
-        if not self.repeated or figures.trade_date is None:
+        """List the unnumbered trades that have left an upload's file, and that figures may correct."""
+        if not self.repeated or figures.trade_date is None or figures.quantity is None:
             return []
-        if figures.isin not in self._positions:
-            sides = find_sides_of_security(self.connection, *self._locate(figures, figures.trade_date))
-            stored = (self._list_in_force(one) for one in sides if one.role is self.own.role)
-            trades = filter(None, map(self.read, (*stored, *self._find_pending(figures))))
-            own = (one for one in trades if one.summary.counterparty == self.counterparty)
-            unnumbered = (
-                one for one in own if UNNUMBERED.fullmatch(one.reference) or is_generated(one.reference)
-            )
-            self._positions[figures.isin] = list(filter(None, map(self.follow, unnumbered)))
-        omitted = (
+        size = (figures.side, figures.quantity)
+        searches = {  # each reads the store only when it is iterated
+            figures.isin: find_sides_of_security(self.connection, *self._locate(figures, figures.trade_date)),
+            size: find_own_sides(self.connection, self.own.lei, self.own.role, *size),
+        }
+        for key, sides in searches.items():
+            if key not in self._positions:
+                stored = (self._list_in_force(one) for one in sides if one.role is self.own.role)
+                self._positions[key] = self._list_unnumbered((*stored, *self._find_pending(figures)))
+        return [
             one
-            for one in self._positions[figures.isin]
-            if (self.counterparty, one.reference) not in self.repeated
-        )
-        return [one for one in omitted if figures.may_correct(one.figures)]
+            for one in (*self._positions[figures.isin], *self._positions[size])
+            if self.has_left_file(one)
+            and figures.may_correct(one.figures, is_moved=one.summary.counterparty != self.counterparty)
+        ]
+
+    def has_left_file(self, trade: SentTrade) -> bool:
+        """Tell whether an upload omits a trade, although it repeats others."""
+        return bool(self.repeated) and (trade.summary.counterparty, trade.reference) not in self.repeated
+
+    def _list_unnumbered(self, sent: Iterable[Messages]) -> list[SentTrade]:
+        trades = filter(None, map(self.read, sent))
+        own = (one for one in trades if UNNUMBERED.fullmatch(one.reference) or is_generated(one.reference))
+        return list(filter(None, map(self.follow, own)))
 
     def _locate(self, figures: TradeFigures, day: date) -> tuple[tuple[str, str], Terms]:
         """Return broker and investor, and the terms by which the matching indexes some figures' trades."""

@@ -172,11 +172,14 @@ class TradeFigures(BaseModel, frozen=True):
         is_equal = (self.position, self.quantity) == (other.position, other.quantity)
         return is_equal and _agree(self.order, other.order) and (role is Role.BROKER or own == theirs)
 
-    def may_correct(self, other: Self) -> bool:
-        """Tell whether this may be another trade in its security, with side, dates or figures corrected."""
+    def may_correct(self, other: Self, *, is_moved: bool) -> bool:
+        """Tell whether this may be another trade, corrected. is_moved: that has another counterparty.
+
+        With another counterparty, security or trade date, only equal side, quantity and price suggest it.
+        """
         if self.has_other_ids(other):
             return False
-        if self.trade_date != other.trade_date:
+        if is_moved or (self.isin, self.trade_date) != (other.isin, other.trade_date):
             return (self.side, self.quantity, self.price) == (other.side, other.quantity, other.price)
         shares_fund = not self.funds or not self.funds.keys().isdisjoint(other.funds)
         return self.quantity == other.quantity or (shares_fund and self.side == other.side)

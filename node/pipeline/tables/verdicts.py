@@ -37,7 +37,7 @@ class Fit(Enum):
     TWO_ROWS = "it has no key, and could mean two rows"
     OTHER_TRADE = "it changes the security, side or trade date of its key"
     OTHER_COUNTERPARTY = "its key is in force only with another counterparty"
-    NUMBER_ELSEWHERE = "another counterparty has a different trade with its number and security"
+    NUMBER_ELSEWHERE = "another counterparty's trade with its number has its security, or has left the upload"
     LEFT_FILE = "it has no key, and an upload that repeats other trades has dropped a similar one"
     OMITS_FUND = "it omits a fund of a trade that changes as a whole"
     OTHER_HISTORY = "the file's history of a whole trade lacks the version in force"
@@ -112,7 +112,7 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
         (Mark.NEW,    Fit.NUMBER_ELSEWHERE, Relation.RESEMBLES,   "",
             "A firm may number its trades for each counterparty."),
         (Mark.NEW,    Fit.LEFT_FILE,      Relation.OVERLAPS,      "maybe_repeated",
-            "The row may be that trade with another side, date, quantity or price."),
+            "The row may be that trade with another counterparty, security, side, date or figures."),
 
         (Mark.STATE,  Fit.UNSENT,         Relation.NEW,           "",
             "The first statement of a row books it."),

@@ -41,6 +41,7 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade, summarise
+from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import CANCEL, SKIP
 from node.pipeline.tables.verdicts import Fit, Relation
 from node.pipeline.terms.upload_defaults import generate_reference
@@ -102,10 +103,11 @@ class ChangeFinder:
         self._identities, self._sent = identities, dict[str, SentTrades]()
         self._repeated = set[tuple[str, str]]()
         self._allocated = dict[tuple[str, str], int]()  # the line that sends an ISIN and allocation ID
-        self._cancelled, self._pending = set[tuple[str, str]](), defaultdict[str | None, list[Messages]](list)
+        self._cancelled, self._pending = set[tuple[str, str]](), defaultdict[object, list[Messages]](list)
         for messages in iter_pending_submissions(view.connection, self._own.lei):
             if trade := self._summarise(messages):
-                self._pending[trade.terms.instrument.isin].append(messages)
+                for key in (trade.terms.instrument.isin, trade.quantity):
+                    self._pending[key].append(messages)
         self._parser = MessageParser(layout.known.directory)
         self._client = build_staff_client(self._own.lei, view.network_state.now)
 
@@ -158,10 +160,13 @@ class ChangeFinder:
     def _open_sent(self, draft: Draft) -> SentTrades:
         if (party := draft.terms[COUNTERPARTY]) not in self._sent:
             self._sent[party] = SentTrades(
-                self._connection, self._own, party, lambda one: self._pending[one.isin], is_upload=True
+                self._connection, self._own, party, self._list_pending, is_upload=True
             )
             self._sent[party].cancelled, self._sent[party].repeated = self._cancelled, self._repeated
         return self._sent[party]
+
+    def _list_pending(self, figures: TradeFigures) -> list[Messages]:
+        return [*self._pending[figures.isin], *self._pending[figures.quantity]]
 
     def _change(self, trade: PreviewedTrade, stated: UploadedTrade, verdict: Verdict) -> PreviewedTrade:
         """Ask whether rows replace an earlier trade, or are another one."""
@@ -170,7 +175,7 @@ class ChangeFinder:
         own, figures = sent.find_versions(draft.reference), self._identities[draft.line].figures
         choices = [Outcome.REPLACE, Outcome.NEW, SKIP] if trade.before else [Outcome.NEW, SKIP]
         if trade.before and trade.before.counterparty != sent.counterparty:
-            choices = [SKIP, Outcome.NEW]  # a replacement cannot reach the first counterparty
+            topic, choices = "moved", [SKIP, Outcome.NEW]  # a replacement cannot reach that counterparty
         elif len({message.reference for one in verdict.trades for message in one.messages}) > 1:
             topic = "funds_sent" if _is_covered(stated, verdict.trades) else "several_earlier"
             choices = [SKIP, Outcome.NEW]

@@ -54,12 +54,20 @@ async def list_trades(firm):
     return [text for text in map(text_of, rows) if "Toyota" in text]
 
 
-@pytest.mark.parametrize("changes", [{}, {"Fund": "F1"}, {"Quantity": "1100"}, DAY_BEFORE], ids=str)
-async def test_a_corrected_counterparty_is_not_booked_beside_the_first(tmp_path, changes):
+@pytest.mark.parametrize(
+    ("changes", "has_numbers"),
+    [
+        *((one, True) for one in ({}, {"Fund": "F1"}, {"Quantity": "1100"}, DAY_BEFORE)),
+        ({"ISIN": OTHER["ISIN"], "Quantity": "100", "Price": "3310"}, True),
+        *((one, False) for one in ({}, DAY_BEFORE, {"ISIN": OTHER["ISIN"]})),
+    ],
+    ids=str,
+)
+async def test_a_corrected_counterparty_is_not_booked_beside_the_first(tmp_path, changes, has_numbers):
     async with open_firms(tmp_path) as firms:
         broker = firms.broker
-        await send(broker, await upload(broker, FIRST, OTHER))
-        text = await upload(broker, MOVED | changes, OTHER)
+        await send(broker, await upload(broker, FIRST, OTHER, has_numbers=has_numbers))
+        text = await upload(broker, MOVED | changes, OTHER, has_numbers=has_numbers)
         before, after = map(
             text_of, html.fromstring(text).xpath("//*[contains(@class, 'is-undecided')]/*[@class='version']")
         )
@@ -69,14 +77,23 @@ async def test_a_corrected_counterparty_is_not_booked_beside_the_first(tmp_path,
         text = await choose(broker, text, "skip")
         assert '/now"' not in text
         await send(broker, await choose(broker, text, "new"))
-        assert len(await list_trades(broker)) == 2
-        assert "there is nothing to send" in await upload(broker, MOVED | changes, OTHER)
+        assert len(await list_trades(broker)) == (1 if "ISIN" in changes else 2)
+        text = await upload(broker, MOVED | changes, OTHER, has_numbers=has_numbers)
+        assert "there is nothing to send" in text
 
 
-async def test_a_number_may_serve_another_counterpartys_trade_in_another_security(tmp_path):
+@pytest.mark.parametrize(
+    ("changes", "repeated"),
+    [({}, ()), (DAY_BEFORE, (OTHER,))],
+    ids=["a file of its own", "another day"],
+)
+async def test_a_number_may_serve_another_counterpartys_trade_in_another_security(
+    tmp_path, changes, repeated
+):
     async with open_firms(tmp_path) as firms:
-        await send(firms.broker, await upload(firms.broker, FIRST))
-        await send(firms.broker, await upload(firms.broker, MOVED | {"ISIN": OTHER["ISIN"]}))
+        await send(firms.broker, await upload(firms.broker, FIRST, OTHER))
+        further = MOVED | {"ISIN": OTHER["ISIN"]} | changes
+        await send(firms.broker, await upload(firms.broker, further, *repeated))
 
 
 async def test_a_trade_moves_in_a_file_that_also_cancels_it(tmp_path):
@@ -104,6 +121,17 @@ async def test_an_unnumbered_row_may_replace_the_one_that_has_left_the_file(tmp_
             assert len(await list_trades(broker)) == 1
 
 
+async def test_an_unnumbered_row_may_correct_its_security(tmp_path):
+    async with open_firms(tmp_path) as firms:
+        broker = firms.broker
+        await send(broker, await upload(broker, FIRST | {"ISIN": OTHER["ISIN"]}, OTHER, has_numbers=False))
+        text = await upload(broker, FIRST, OTHER, has_numbers=False)
+        assert ('/now"' in text, list_choices(text)) == (False, ["replace", "new", "skip"])
+        await send(broker, await choose(broker, text, "replace"))
+        rows = (await broker.screen("/trades?words=6758")).xpath(".//tbody/tr")
+        assert (len(await list_trades(broker)), sum("Sony" in text_of(one) for one in rows)) == (1, 1)
+
+
 FURTHER = FIRST | {"Quantity": "1100", "Price": "2870"}
 
 
@@ -115,8 +143,13 @@ FURTHER = FIRST | {"Quantity": "1100", "Price": "2870"}
         (OTHER, FURTHER | DAY_BEFORE),
         (OTHER, FURTHER | {"Fund": "F2"}),
         (OTHER, FURTHER | {"Side": "Sell"}),
+        (FIRST, OTHER, MOVED),
+        (OTHER, MOVED | {"Price": "2870"}),
     ],
-    ids=["a longer file", "a file of its own", "another day", "another fund", "another side"],
+    ids=[
+        *("a longer file", "a file of its own", "another day", "another fund", "another side"),
+        *("an equal trade with another client", "another client at another price"),
+    ],
 )
 async def test_a_further_unnumbered_trade_needs_no_decision(tmp_path, rows):
     async with open_firms(tmp_path) as firms:

@@ -200,6 +200,32 @@ async def test_a_recurring_number_does_not_hide_a_corrected_counterparty(tmp_pat
         assert list_choices(await preview(firms.broker, moved)) == ["skip", "new"]
 
 
+@pytest.mark.parametrize("first", ["9001", "1"], ids=["read as numbers", "read as row counters"])
+async def test_counters_that_restart_are_corrected_on_their_own_day(tmp_path, first):
+    """The layout of the first file is saved. A first file that only counts its rows has no trade numbers."""
+
+    def write_friday(quantity, second):
+        rows = write(f"1 New Fri Toyota {quantity}; 3 New Fri Toyota 50", INVESTOR).replace(
+            b"50,2860", b"50,2900"
+        )
+        return rows + write("2 New Fri Sony 500", second).partition(b"\n")[2]
+
+    async with open_thursday(tmp_path) as firms:
+        broker = firms.broker
+        await upload(broker, write(f"{first} New Thu Sony 100", INVESTOR))
+        await upload(broker, write("1 New Thu Toyota 700; 2 New Thu Sony 200", INVESTOR), "new")
+        pass_night(firms)
+        await upload(broker, write_friday(800, INVESTOR))
+        page = html.fromstring(await preview(broker, write_friday(900, "RIVLJPJT")))
+        changed, moved = page.xpath("//*[contains(@class, 'is-undecided')]")
+        assert [one.xpath("form/button/@value") for one in (changed, moved)] == [
+            ["replace", "new", "skip"],
+            ["skip", "new"],
+        ]
+        before = [text_of(one.xpath("*[@class='version']")[0]) for one in (changed, moved)]
+        assert ("800" in before[0], "500" in before[1]) == (True, True)
+
+
 async def test_a_trade_that_an_earlier_release_set_apart_is_not_sent_again(tmp_path, monkeypatch):
     async with open_thursday(tmp_path) as firms:
         with monkeypatch.context() as patch:  # 0.10.0 gave a recurring number's trade a generated reference
