@@ -70,7 +70,10 @@ class MessageAccounts:
                 )
                 continue
             listed[role, first.reference], trade = place, trades[place]
-            trades[place] = replace(trade, **{role.value: (*getattr(trade, role), first.reference)})
+            own = (*getattr(trade, role), first.reference)
+            trades[place] = (
+                replace(trade, broker=own) if role is Role.BROKER else replace(trade, investor=own)
+            )
         return trades, self._problems
 
     def _find_trade(self, role: Role, reference: str) -> str | None:

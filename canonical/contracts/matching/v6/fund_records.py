@@ -103,9 +103,13 @@ def add_funds(head: StoredSide, funds: Sequence[FundRecord]) -> StoredSide:
     """Return a side with the messages of some funds."""
     statements = tuple([one.statement for one in funds])
     responses = tuple([response for one in funds for response in one.responses])
-    mentions = (*head.mentions, *[name_message(one.source) for one in (*statements, *responses)])
+    mentions = (*head.mentions, *[name for one in funds for name in _list_mentions(one)])
     whole = {"statements": head.statements + statements, "words": head.words + responses}
     return head.model_copy(update=whole | {"mentions": tuple(dict.fromkeys(mentions))})
+
+
+def _list_mentions(fund: FundRecord) -> list[str]:
+    return [name_message(fund.statement.source), *(name_message(one.source) for one in fund.responses)]
 
 
 def name_message(source: Source) -> str:
@@ -200,7 +204,7 @@ def _split(side: StoredSide) -> tuple[StoredSide, list[FundRecord]]:
     for response in side.words:
         responses.get(response.answers, kept).append(response)
     funds = [FundRecord(statement=one, responses=tuple(responses[one.source])) for one in others]
-    moved = {name_message(one.source) for fund in funds for one in (fund.statement, *fund.responses)}
+    moved = {name for one in funds for name in _list_mentions(one)}
     mentions = tuple(one for one in side.mentions if one not in moved)
     head = {"statements": side.statements[:HEAD_STATEMENTS], "words": tuple(kept), "mentions": mentions}
     return side.model_copy(update=head), funds

@@ -57,15 +57,16 @@ Apply = Callable[[View, Context], Decision]
 
 def decide_one_fund(stored: View, context: Context, apply: Apply) -> Decision | None:
     """Decide an entry on an excerpt of its trade; None if it takes the whole one."""
-    if len(messages := context.entry.submission.messages) > 1:
+    message, *others = context.entry.submission.messages
+    if others:
         return None
     book = context.open_book(stored)
-    for broker, account in _iter_funds(book, messages[0]):
+    for broker, account in _iter_funds(book, message):
         totals = book.state.get(totals_key(broker.id), FundTotals)
         # Later rules may not have reached the other funds yet.
         if totals and totals.confirmations and not any(map(book.has_later_rules, book.list_pair(broker))):
             excerpt = _Excerpt(book, broker, totals, account)
-            if excerpt.cut(is_new=isinstance(messages[0], Confirmation)):
+            if excerpt.cut(is_new=isinstance(message, Confirmation)):
                 return _decide(excerpt, broker.id, replace(context, omitted=excerpt.omitted), apply)
     return None
 
@@ -192,7 +193,7 @@ class _Excerpt:
         before, old = self._broker, self._funds.get(self._totals.confirmations[self._line])
         if old is None:
             fund, added = FundRecord(statement=after.statements[-1]), after.statements[-1].source
-            gained = {"statements": (*before.statements, fund.statement)}
+            gained: dict[str, object] = {"statements": (*before.statements, fund.statement)}
         elif after.words and (response := after.words[-1]).answers == old.statement.source:
             fund, added = old.model_copy(update={"responses": (*old.responses, response)}), response.source
             gained = {"words": (*before.words, response)}
