@@ -102,11 +102,13 @@ def extend_matching(earlier: Apply) -> Apply:
 
 
 def update_price_index(view: View, changes: Mapping[str, Canonical | None]) -> dict[str, Canonical | None]:
-    """Extend changes that version 1's code has made, which knows nothing of the index by price."""
+    """Extend changes that version 1's code has made, which knows nothing of the later indexes."""
     state = Working(lambda key: changes[key] if key in changes else view(key))
     for stored in (one for one in changes.values() if isinstance(one, StoredSide)):
         book = Book(state, stored.broker, stored.investor)
-        book.write_cards([book.get(stored.id)])
+        book.write_cards([side := book.get(stored.id)])
+        if side.is_locked and side.block is not None:
+            strike_side(state, side)
     return {**changes, **state.changes}
 
 
