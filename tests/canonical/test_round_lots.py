@@ -181,3 +181,13 @@ def test_a_rebooking_within_the_tolerance_completes_an_amendment(price, expected
     desks.report(BOTH, "2.6", "", name="S2")
     desks.allocate(BOTH, price, "", "J2", replaces="J")
     assert desks.agreed == nets(BOTH, expected)
+
+
+def test_a_corrected_uncited_confirmation_repeats_its_report():
+    desks = Desks()
+    desks.allocate(orders="")
+    desks.report(orders="")
+    desks.confirm({"F2": 400}, "10.5", cites="", name="W")
+    desks.confirm({"F2": 400}, cites="", replaces="WF2")
+    desks.allocate({"F2": 400}, orders="", name="J2")
+    assert (desks.agreed, desks.still_open, desks.rejections) == (nets(BOTH, "10"), ["J2"], [])

@@ -148,7 +148,12 @@ class Processor:
         book, new = self._book, read_statement(message, incoming.source)
         responses = list[Response]()
         given = group_links(list_given_links(message)) if side is None else {}
-        if side is None and new.is_single and (side := find_reported_side(book, new, given)):
+        # An uncited confirmation that was alone may repeat a report once it is corrected.
+        is_loose = side is None or (
+            book.has(Feature.SAME_TRADE) and not (side.headers or side.counterpart or message.links)
+        )
+        if is_loose and new.is_single and (reported := find_reported_side(book, new, given)):
+            side = reported
             statements, responses = drop_from_reports(side, new)
             if side.is_locked:
                 note_repetition(side, new)
