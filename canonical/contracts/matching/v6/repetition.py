@@ -15,6 +15,7 @@ from canonical.contracts.matching.v6.admission import reject
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import PAID_CURRENCY, parse_conditions, without_internals
+from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.line_index import ListingReason, collect_prices, read_listed
 from canonical.contracts.matching.v6.line_sets import Allocation, get_age
 from canonical.contracts.matching.v6.links import contradict
@@ -73,7 +74,9 @@ def _find_uncited_report(book: Book, single: Statement) -> TradeSide | None:
     cards = book.look_up(price_keys(book.relationship, terms, lines[0].figures.values["price"]))
     sides = sorted((book.get(one.half) for one in cards), key=get_age)
     reported = (one for one in sides if one.role is Role.BROKER and is_reported(one.statements, single))
-    for side in (one for one in reported if not _is_repeated(book, one, lines)):
+    # Beside a pending change, an equal line may be the rebooking that it lacks.
+    unchanged = (one for one in reported if one.phase in (Phase.OPEN, Phase.AGREED))
+    for side in (one for one in unchanged if not _is_repeated(book, one, lines)):
         others = (one for one in sides if one.role is Role.INVESTOR and one.id != side.counterpart)
         allocations = (Allocation(book, one) for one in others if not one.is_locked)
         return None if any(one.lacks(lines) for one in allocations) else side
