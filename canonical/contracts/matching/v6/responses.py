@@ -142,9 +142,10 @@ def _leave_other_allocation(book: Book, broker: TradeSide, message: Affirmation)
 
 
 def _is_allocated_elsewhere(book: Book, broker: TradeSide) -> bool:
-    """Return whether another open allocation has the lines that only a total pairs with the present one."""
+    """Return whether another open allocation awaits the lines that only a total pairs with the present one."""
     near = list_near(book, broker, Role.INVESTOR) if is_paired_by_chance(book, broker) else []
-    return any(one.id != broker.counterpart and Allocation(book, one).has(broker.lines) for one in near)
+    others = (Allocation(book, one) for one in near if one.id != broker.counterpart)
+    return any(one.lacks(broker.lines) for one in others)
 
 
 def _affirm(
