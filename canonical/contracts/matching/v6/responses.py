@@ -142,7 +142,7 @@ def _leave_other_allocation(book: Book, broker: TradeSide, message: Affirmation)
 
 
 def _is_allocated_elsewhere(book: Book, broker: TradeSide) -> bool:
-    """Return whether another open allocation awaits the lines that only a total pairs with the present one."""
+    """Return whether another allocation awaits the lines that only a total pairs with the present one."""
     near = list_near(book, broker, Role.INVESTOR) if is_paired_by_chance(book, broker) else []
     others = (Allocation(book, one) for one in near if one.id != broker.counterpart)
     return any(one.lacks(broker.lines) for one in others)
