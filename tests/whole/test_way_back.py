@@ -18,7 +18,6 @@ from scenes.settlement.instructed_custodians import status
 from scenes.trading.contradicted_trades import SOUND, list_quantities, read_states
 
 from adapters.clock import current_time
-from node.core.base.version import PREVIOUS_MATCHING
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 
@@ -36,7 +35,7 @@ class Close:
         stack.enter_context(patch.dict("consortium.CLIENTS", clear=True))
         self.network = network = Consortium(root)
         relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
-        network.found(relationships=relationships, replicas=len(SERVED), contract=PREVIOUS_MATCHING)
+        network.found(relationships=relationships, replicas=len(SERVED))
         self.firms = Firms(network, {lei: sp for sp, served in SERVED.items() for lei in served})
         for lei, sp in self.firms.at.items():
             network.folder(sp).joinpath("clients").mkdir(exist_ok=True)

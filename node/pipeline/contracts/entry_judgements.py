@@ -22,7 +22,6 @@ from canonical.contracts.facade import (
     half_key,
     mentioned,
     mentions_key,
-    read_after,
     trade_key,
     update_price_index,
 )
@@ -230,7 +229,7 @@ def add_lone_sides(
 
     sides: the relationship that the judgement belongs to; no other is changed.
     """
-    book = Book(Working(whole := read_after(view, changes)))
+    book = Book(Working(lambda key: changes[key] if key in changes else view(key)))
     for one in left:
         half = book.find(one.half)
         if half is None or (half.broker, half.investor) != sides:
@@ -246,8 +245,7 @@ def add_lone_sides(
         flags = {"agreed": one.agreed, "stirred": one.stirred, "waits": False, "candidates": ()}
         book.put(half.model_copy(update=flags))
     book.close()
-    stored = whole.store(book.working.changes, by_fund=whole.has_read_funds)
-    return update_price_index(view, {**changes, **stored})
+    return update_price_index(view, {**changes, **book.working.changes})
 
 
 def _terms(submission: Submission) -> Terms | None:

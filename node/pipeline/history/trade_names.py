@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from canonical.message import Kind, Role
 from canonical.result import Result, Source
 from node.core.store import outcome_table
-from node.pipeline.history.own_references import find_booked_references
 
 _STATEMENTS = (
     Kind.ALLOCATION_INSTRUCTION,
@@ -18,13 +17,9 @@ _STATEMENTS = (
 
 
 def name_trade(connection: sqlite3.Connection, trade: str, reader: Role) -> str:
-    """Return a trade's first agreed reference as its firm has booked it, the reader's own if any."""
+    """Return a trade's first agreed reference, the reader's own if any. A later one may be generated."""
     stated = [one for one in list_agreed_sources(connection, trade) if one.kind in _STATEMENTS]
-    if not stated:
-        return trade
-    first = min(stated, key=lambda one: one.author is not reader)
-    booked = find_booked_references(connection, trade, first.author, [(first.reference, first.raw)])
-    return next(iter(booked), first.reference)
+    return min(stated, key=lambda one: one.author is not reader).reference if stated else trade
 
 
 def list_agreed_sources(connection: sqlite3.Connection, trade: str) -> Iterator[Source]:

@@ -72,8 +72,7 @@ class BreakGroup:
     @property
     def corrects(self) -> str:
         """The first few references that these trades probably correct or repeat, as text."""
-        earlier = (one.overruled_by[:1] or one.corrects or one.repeats for one in self.trades)
-        names = list(dict.fromkeys(name for some in earlier for name in some))
+        names = list(dict.fromkeys(name for trade in self.trades for name in trade.corrects or trade.repeats))
         return ", ".join([*names[:_NAMED], *(["…"] if len(names) > _NAMED else [])])
 
     @property

@@ -59,7 +59,6 @@ class QueuedTrade(OutputModel):
     counterparty_lei: Lei
     market: str
     settlement_date: date
-    isin: SkipJsonSchema[str] = Field(default="", exclude=True)  # for the page's search
 
 
 class RejectedTrade(OutputModel):
@@ -70,7 +69,6 @@ class RejectedTrade(OutputModel):
     quantity: str | None
     counterparty: str
     counterparty_lei: str
-    isin: SkipJsonSchema[str] = Field(default="", exclude=True)  # for the page's search
 
 
 class ComparedFund(OutputModel):

@@ -143,8 +143,7 @@ async def test_a_cancelled_trade_never_leaves_and_a_held_one_delays_no_other(fir
 
     await firms.answer(2)
     firms.expect_only(2, 3)
-    [overruled] = await firms.read_queue()
-    assert "Pair it with the agreed trade CONFIRM-2" in overruled
+    assert await firms.read_queue() == []
 
 
 async def test_an_unapplied_correction_stops_the_queued_instructions_of_an_unchanged_trade(
