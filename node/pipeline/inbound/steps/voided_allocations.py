@@ -103,7 +103,7 @@ def _judge(sent: RewriteContext, order: OrderBlocks, old: OrderBlock, new: Order
     if _is_other_days_trade(old, new):
         return _Relation.SEPARATE
 
-    # A correction rarely changes all three. If it does, the earlier allocation only stays unmatched.
+    # A correction rarely changes all three. If it does, the earlier allocation stays open and can match.
     if _differs_in_all_figures(old, new):
         return _Relation.SEPARATE
 
