@@ -52,6 +52,7 @@ class Firms:
             )
             node.desk = ActionDispatcher(node.settings, node.network)
         self.trades, self.read, self.unanswered = [], Counter(), []
+        self.before_ssi = set()  # the firms and trades whose messages are older than the firm's last SSI
 
     async def settle(self):
         """Wait until the nodes have done all that follows from the last request."""
@@ -100,6 +101,7 @@ class Firms:
         await self.ask(
             lei, "propose details", {"details": [{"since": "2020-01-01", "place": "JJSDJPJT", "own": own}]}
         )
+        self.before_ssi |= {(lei, name) for name in self.trades}
         return "ssi", "answer details", {"change": list_pending(self.nodes[lei], lei)[-1], "approves": "Y"}
 
     async def ask(self, lei, about, what):
@@ -127,6 +129,14 @@ class Firms:
             self.unanswered += [(lei, re.search(r"SEME//(\w+)", text)[1])] * (step == "cancel")
         self.read[lei] += len(found)
         return sorted(found)
+
+    async def check_received(self, lei, name, expected):
+        """Check a custodian's new messages against a preview, which cannot see the counterparty's SSIs."""
+        held = "SELECT 1 FROM hold WHERE hold LIKE '%their_outdated_ssi%'"
+        if (found := await self.receive(lei)) != expected and (OTHER[lei], name) in self.before_ssi:
+            assert self.nodes[lei].rows(held)
+            expected = [one for one in expected if one[0] == "cancel"]
+        assert found == expected
 
     async def confirm_cancellations(self):
         """Answer all cancellations that custodians have read."""
@@ -186,7 +196,7 @@ async def test_custodians_get_what_the_preview_showed(tmp_path, seed):
                 assert await firms.receive(OTHER[lei]) == promised(theirs, "none"), kind
             await firms.receive(OTHER[lei])
             await firms.confirm_cancellations()
-            assert await firms.receive(lei) == promised(preview, "cancellation"), kind
+            await firms.check_received(lei, name, promised(preview, "cancellation"))
     assert seed > 1 or {"new", "cancel"} <= {step for _, step, _ in seen}
 
 
