@@ -2,6 +2,8 @@
 
 A correction changes only these values. The client's own mapping then reads the message as usual, so all else
 that it states goes on too. A cell's key is the JSON list of the steps that lead to it.
+
+Each value has one cell. The cell of a field that all rows of a file share stands for the rows' copies too.
 """
 
 import json
@@ -14,6 +16,7 @@ from typing import Any, Final, NamedTuple
 from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import SUBMISSION, TEXT
 from adapters.formats.delimited.grid_cells import GridCell, GridRow
+from adapters.formats.delimited.layout import ROWS
 from adapters.formats.delimited.table import Table
 from adapters.mapping.paths import Tree, get_first, parse_path, put
 from adapters.mapping.read import LINE
@@ -43,8 +46,26 @@ class NativeCell(NamedTuple):
 
 
 def list_cells(message: NativeMessage) -> list[NativeCell]:
-    """List a message's values in their order."""
-    return list(_iter_cells(_open_tree(message), [], "", None, is_json=message.message == SUBMISSION))
+    """List a message's values in their order. Where rows differ in a shared field, its cell has all texts."""
+    tree, shared = _open_tree(message), list[NativeCell]()
+    for name in message.shared:
+        texts = [str(one.pop(name)) for one in _list_holders(tree, name)]
+        differs = any(one.field == name and one.rule is Rule.STRUCTURE for one in message.problems)
+        text = " / ".join(dict.fromkeys(filter(None, texts if differs else texts[:1])))
+        shared.append(NativeCell(json.dumps([name]), name, None, text))
+    return [*shared, *_iter_cells(tree, [], "", None, is_json=message.message == SUBMISSION)]
+
+
+def _list_holders(tree: Any, name: str) -> list[Any]:
+    """List the message and those of its rows that state a shared field."""
+    return [one for one in (tree, *tree.get(ROWS, ())) if name in one]
+
+
+def is_curable(message: NativeMessage, problem: Problem) -> bool:
+    """Return whether another value cures a fault. That includes rows that differ in a shared field."""
+    return problem.rule in OF_ONE_VALUE or (
+        problem.rule is Rule.STRUCTURE and problem.field in message.shared
+    )
 
 
 def _iter_cells(
@@ -96,7 +117,9 @@ def correct_message(message: NativeMessage, texts: Mapping[str, str]) -> NativeM
     tree = _open_tree(message)
     changed = [cell for cell in list_cells(message) if cell.key in texts]
     for key, text in texts.items():
-        _set_value(tree, key, text)
+        name = json.loads(key)[0]
+        for holder in _list_holders(tree, name) if name in message.shared else [tree]:
+            _set_value(holder, key, text)
     if message.message == SUBMISSION:
         return replace(message, fields={TEXT: json.dumps(tree)})
     fixed = replace(message, fields=tree)
@@ -107,7 +130,7 @@ def correct_message(message: NativeMessage, texts: Mapping[str, str]) -> NativeM
         return tuple(
             one
             for one in problems
-            if one.rule not in OF_ONE_VALUE or not any(cell.is_at(one.field, one.line) for cell in changed)
+            if not is_curable(message, one) or not any(cell.is_at(one.field, one.line) for cell in changed)
         )
 
     return replace(fixed, problems=keep(message.problems), doubts=keep(message.doubts), find_objections=tuple)

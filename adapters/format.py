@@ -129,7 +129,8 @@ class NativeMessage:
     which rejects the message. line: where it starts in its file, from 1; None without lines. doubts:
     ambiguous fields, such as one given twice with two values; each rejects the message if its mapping reads
     the field. find_objections: computes `objections` on demand. receipt: the network's report, which comes
-    alone or in front of a copy of the message that was sent.
+    alone or in front of a copy of the message that was sent. shared: the fields that have one value for the
+    whole message, which each of its rows repeats.
     """
 
     message: str
@@ -139,6 +140,7 @@ class NativeMessage:
     doubts: tuple[Problem, ...] = field(default=())
     find_objections: Callable[[], tuple[Problem, ...]] = field(default=tuple, compare=False, repr=False)
     receipt: NetworkReceipt | None = None
+    shared: tuple[str, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def objections(self) -> tuple[Problem, ...]:

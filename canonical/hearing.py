@@ -17,6 +17,7 @@ from canonical.contracts.matching.v1.messages import message_of
 from canonical.contracts.matching.v1.records import Half, Values, relationship
 from canonical.contracts.matching.v4.records import MONEY, Heard, OfAccount, unheard
 from canonical.contracts.matching.v5.figures import AMOUNT
+from canonical.contracts.matching.v6.fund_records import read_after
 from canonical.contracts.state import Decision, View
 from canonical.message import (
     AllocationInstruction,
@@ -52,11 +53,7 @@ class Copied(NamedTuple):
 
 def copies(before: View, decision: Decision, submission: Submission, said: Said) -> Iterator[Copied]:
     """Yield the messages that an accepted entry discloses to each side. before: the state before it."""
-
-    def after(key: str) -> Canonical | None:
-        return decision.changes[key] if key in decision.changes else before(key)
-
-    first = submission.messages[0]
+    after, first = read_after(before, decision.changes), submission.messages[0]
     to = Role.INVESTOR if submission.sender == first.broker.lei else Role.BROKER
     yield from _of_entry(before, after, submission, to)
     for key, record in decision.changes.items():

@@ -233,7 +233,16 @@ AnswerStatus = Literal[
     "calculated",
 ]
 AuditOutcome = Literal[
-    "done", "sending", "awaiting_approval", "rejected", "lapsed", "expired", "not_on_ledger"
+    "done",
+    "sending",
+    "awaiting_approval",
+    "rejected",
+    "withdrawn",
+    "replaced",
+    "author_removed",
+    "lapsed",
+    "expired",
+    "not_on_ledger",
 ]
 Awaited = Literal["trust_bank"]
 Bands = Literal["whole", "marginal"]
@@ -748,6 +757,7 @@ class AuditEntry(TypedDict):
 
     action: one of the kinds of /acts; or upload, ssi, guests, rules, dismiss, note, taken, handed_back,
     reminder. trade: its id. references: yours for the trade. file: an upload's name.
+    rejected: the user who ended a proposal without effect; `outcome` says how.
     guest: the name of the guest whose side it is. origin: "entered" by your staff, or sent by the guest's
     user ("link") or system ("file").
     """

@@ -13,7 +13,7 @@ Find the row's
 action, and then how it compares with what was sent under its key. A rejected row changes nothing, and neither
 do the other rows of its block in that file. The page asks, or shows an error, where a link rejects.
 
-A key [may recur on another trade date](../integrators/sequence.md#references), also within a link's file.
+A key [may recur on another trade date](../integrators/sequence.md#references), also within one file.
 In a state file it then needs another security or side, or else 12 hours' distance, another settlement date
 and other figures.
 

@@ -38,10 +38,19 @@ from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
-from canonical.contracts.matching.v6 import erasure, pending, released_reports, rematch, reminders, side
+from canonical.contracts.matching.v6 import (
+    erasure,
+    fund_records,
+    pending,
+    released_reports,
+    rematch,
+    reminders,
+    side,
+)
 from canonical.contracts.matching.v7 import contract as matching_v7
 from canonical.contracts.matching.v8 import contract as matching_v8
 from canonical.contracts.matching.v9 import contract as matching_v9
+from canonical.contracts.matching.v10 import contract as matching_v10
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -57,31 +66,30 @@ CONTRACTS = {
     "matching/7": matching_v7.apply,
     "matching/8": matching_v8.apply,
     "matching/9": matching_v9.apply,
+    "matching/10": matching_v10.apply,
 }
-NEWEST = "matching/9"
+NEWEST = "matching/10"
 """The matching version that new networks start with."""
 
 OLDEST_FOR_NEW_MESSAGES = "matching/8"
 """The oldest version on which a node reads its clients' messages. Earlier ones only replay and audit."""
 
-DRAFTS = frozenset[str]()
+DRAFTS = frozenset({"matching/10"})
 """Versions that may still change. A release has none."""
 
 WITHOUT_SETTLEMENT_DETAILS = frozenset({"matching/1", "matching/2"})
 """Versions that know no settlement details, trust bank's affirmation or cancellation of one fund."""
 
-SPEAKING_FIRST = frozenset(
-    {"matching/4", "matching/5", "matching/6", "matching/7", "matching/8", "matching/9"}
-)
+SPEAKING_FIRST = frozenset(CONTRACTS) - WITHOUT_SETTLEMENT_DETAILS - {"matching/3"}
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 
-WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6", "matching/7", "matching/8", "matching/9"})
+WITH_MARKETS = SPEAKING_FIRST
 """Versions that support markets, and the fields added to canonical/trade.py with them."""
 
-WITH_BONDS = frozenset({"matching/5", "matching/6", "matching/7", "matching/8", "matching/9"})
+WITH_BONDS = WITH_MARKETS - {"matching/4"}
 """Versions that support bond terms, negative accrued interest, a second currency and security terms."""
 
-WITH_AGREED_TRADE = frozenset({"matching/6", "matching/7", "matching/8", "matching/9"})
+WITH_AGREED_TRADE = WITH_BONDS - {"matching/5"}
 """Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
 FORGET = {
@@ -90,10 +98,7 @@ FORGET = {
     "matching/3": erasure.extend_erasure(matching_v3.forget),
     "matching/4": erasure.extend_erasure(matching_v4.forget),
     "matching/5": erasure.extend_erasure(matching_v5.forget),
-    "matching/6": erasure.erase_sides,
-    "matching/7": erasure.erase_sides,
-    "matching/8": erasure.erase_sides,
-    "matching/9": erasure.erase_sides,
+    **dict.fromkeys(sorted(WITH_AGREED_TRADE), erasure.erase_sides),
 }
 HALVES_OF = {
     "matching/1": forgetting_v1.halves_of,
@@ -101,10 +106,7 @@ HALVES_OF = {
     "matching/3": matching_v3.halves_of,
     "matching/4": matching_v4.halves_of,
     "matching/5": matching_v5.halves_of,
-    "matching/6": erasure.list_sides,
-    "matching/7": erasure.list_sides,
-    "matching/8": erasure.list_sides,
-    "matching/9": erasure.list_sides,
+    **dict.fromkeys(sorted(WITH_AGREED_TRADE), erasure.list_sides),
 }
 
 
@@ -158,6 +160,7 @@ REMINDING = {
     "matching/7": Reminding(*_KEYS, reminders.find_due_reminder),
     "matching/8": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=8)),
     "matching/9": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=9)),
+    "matching/10": Reminding(*_KEYS, partial(reminders.find_due_reminder, version=10)),
 }
 
 
@@ -198,6 +201,8 @@ RECORDS: dict[str, type[Canonical]] = {
         records_v4.Details,
         records_v4.TradedIn,
         records_v5.AgreedSecurity,
+        fund_records.FundRecord,
+        fund_records.FundTotals,
         side.AgreedRules,
         side.History,
         side.Revision,

@@ -83,6 +83,14 @@ from canonical.contracts.matching.v6.erasure import update_price_index
 from canonical.contracts.matching.v6.executions import is_rounding
 from canonical.contracts.matching.v6.features import Feature, has_feature
 from canonical.contracts.matching.v6.figures import format_block, without_internals
+from canonical.contracts.matching.v6.fund_records import (
+    HEAD_STATEMENTS,
+    WholeView,
+    may_be_part,
+    read_after,
+    read_head,
+    read_whole,
+)
 from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.part_comparison import clear_part_caches
 from canonical.contracts.matching.v6.released_reports import list_released
@@ -94,6 +102,7 @@ from canonical.contracts.matching.v6.storage import LISTED_MAX, history_key
 __all__ = [
     "CONSENT_KINDS",
     "COUNTERPARTY",
+    "HEAD_STATEMENTS",
     "LISTED_MAX",
     "OWN_BLOCK",
     "TRADED_BEGIN",
@@ -122,6 +131,7 @@ __all__ = [
     "Trade",
     "TradedIn",
     "Values",
+    "WholeView",
     "account_key",
     "account_of",
     "allocated",
@@ -156,15 +166,19 @@ __all__ = [
     "links_of",
     "list_references",
     "list_released",
+    "may_be_part",
     "mentioned",
     "mentions_key",
     "message_of",
     "messages_key",
     "named",
     "no_trade",
+    "read_after",
     "read_drafts",
+    "read_head",
     "read_next_request",
     "read_sides",
+    "read_whole",
     "relationship",
     "same_deal",
     "says_more",

@@ -172,6 +172,8 @@ def _print_rules(document: RulesDocument) -> None:
     console = make_console()
     console.print(f"broker {document.broker}, asset manager {document.investor}")
     console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
+    if document.terms_continue:
+        console.print("the versions that are signed for later dates take its `compare` and `agreeing`")
     console.print(build_rules_table(describe_document(document).rules))
 
 

@@ -34,7 +34,7 @@ from canonical.message import Role
 )
 def test_how_well_confirmations_fit(text, expected):
     book = arrange(text)
-    assert Allocation(book["figures"]).rate(book["single"]) is expected
+    assert Allocation(book, book["figures"]).rate(book["single"]) is expected
 
 
 @cases(
@@ -88,7 +88,7 @@ def regroup(step, text: str) -> str:
     """Apply a step to the allocation. Return the messages of its counterpart."""
     book = arrange(text)
     before, near = book.layout("allocation"), line_sets.list_near(book, book["allocation"], Role.BROKER)
-    has_changed = step(book, Allocation(book["allocation"]), near)
+    has_changed = step(book, Allocation(book, book["allocation"]), near)
     assert has_changed is (book.layout("allocation") != before)
     return book.layout("allocation").removesuffix("allocation").removesuffix(" & ")
 
@@ -270,9 +270,10 @@ def test_an_allocation_takes_single_confirmations(text, expected):
     "notice order=O1, single order=O1",
     expect=False,
     other_price=("single price=101", False),
-    report=("notice execution=E", False),
-    report_at_another_price=("notice execution=E; single price=101", True),
-    one_line_has_the_price=("notice execution=E; single F1:600@101 F2:400", False),
+    report=("notice execution=E", True),
+    report_under_version_9=("notice execution=E; rules version=9", False),
+    report_at_another_price=("notice execution=E; single price=101; rules version=9", True),
+    one_line_has_the_price=("notice execution=E; single F1:600@101 F2:400; rules version=9", False),
     further_order=("single order=O1+O2", True),
     notice_names_no_order=("notice order=none", False),
     fully_allocated=("notice & allocation F3:1000", True),
@@ -319,7 +320,8 @@ def test_the_allocation_that_awaits_a_confirmation(text, expected):
     joins_another_total=("total2 & allocation", "total, total2 & allocation"),
     fund_is_confirmed=("total2 F1:600 & allocation", "total"),
     total_of_another_order=("total order=O1; total2 order=O2 & allocation", "total"),
-    total_with_a_stray_fund=("total3 & allocation", "total"),
+    total_with_a_stray_fund=("total3 & allocation; rules version=9", "total"),
+    total_of_another_trade=("total3 & allocation", "total & allocation"),
     joins_the_execution=("fill & allocation", "fill, total & allocation"),
     names_an_order=("fill & allocation; total order=O1", "total"),
     notice=("notice & allocation", "total"),
@@ -349,7 +351,7 @@ def test_an_affirmed_running_total_joins_its_allocation(text, expected):
 )
 def test_an_allocation_can_gain_only_one_agreed_trade(text, expected):
     book = arrange(text)
-    assert running_totals._can_complete(book, Allocation(book["allocation"]), book["total"]) is expected
+    assert running_totals._can_complete(book, Allocation(book, book["allocation"]), book["total"]) is expected
 
 
 @cases(

@@ -10,6 +10,8 @@ from consortium import CONF, Consortium, done
 from scenes.nodes.running_node import as_data, free_ports, until
 from scenes.releases.released_nodes import RELEASED, unpacked, vote_for_new_messages, with_free_ports
 
+from canonical.contracts import NEWEST
+
 MEMBERS = ("sp1", "sp2", "sp3")
 FIRST_TRADE = 101  # beyond those of the released node
 SETTLEMENT_COLUMNS = "決済場所,証券会社決済代理人,運用会社決済代理人,運用会社保管口座"
@@ -19,6 +21,8 @@ INSTRUCTION = re.compile(r":20C::SEME//(\S+).*:97A::SAFE//(\d+-F\d).*:19A::SETT/
 
 class GrowingNetwork(Consortium):
     """sp1 is a node that release 0.4.0 founded and ran alone. It serves both sides and a custodian."""
+
+    version = NEWEST  # the one that it votes for
 
     def __init__(self, root: Path, stack: ExitStack) -> None:
         super().__init__(root)
@@ -38,7 +42,7 @@ class GrowingNetwork(Consortium):
         """Start sp1, and have it vote for a matching version that takes new messages."""
         self.start("sp1")
         self.daemons["sp1"].wait_until_it_runs()
-        vote_for_new_messages(self.folder("sp1"))
+        vote_for_new_messages(self.folder("sp1"), version=self.version)
 
     def crash(self, sp: str) -> None:
         """Kill a node and start it again."""

@@ -13,7 +13,9 @@ from scenes.nodes.running_node import until
 from scenes.trading.contradicted_trades import CANCELLED_FIRST, list_quantities
 from two_nodes import NEW, OLD, TwoNodes
 
+from canonical.contracts import NEWEST
 from node.consortium.setup.settings import load_settings
+from node.core.base.version import PREVIOUS_MATCHING
 from node.reporting.inspection.store_reader import load_current_state
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.process]
@@ -28,7 +30,10 @@ def stack() -> Iterator[ExitStack]:
 def start_providers(root: Path, stack: ExitStack, programs: Mapping[str, str]) -> Firms:
     """Run three members. programs: the `yakujo` of those on the previous release."""
     network = Consortium(root)
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
+    network.found(
+        relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}],
+        contract=PREVIOUS_MATCHING if programs else NEWEST,
+    )
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)

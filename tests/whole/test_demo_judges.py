@@ -187,6 +187,16 @@ def test_a_privacy_finding_is_printed_with_its_value_and_file(tmp_path: Path):
     ]
 
 
+@pytest.mark.parametrize(("words", "lines"), [(set(), 0), ({"XA-B00001"}, 1)])
+def test_only_a_search_with_words_has_to_find_them_at_the_party(tmp_path: Path, words: set[str], lines: int):
+    """With six blocks, one provider may serve every asset manager that trades."""
+    providers = {sp: SimpleNamespace(folder=tmp_path, data=tmp_path) for sp in ("sp1", "sp3")}
+    console = Console(width=80, record=True)
+    with patch.object(report, "foreign_words", lambda *_: words):
+        print_privacy_findings(report._secrecy(SimpleNamespace(scenario=None, providers=providers)), console)
+    assert console.export_text().count("found nothing even at sp1") == lines
+
+
 def test_offsets_in_the_fix_engines_index_are_not_amounts(tmp_path: Path):
     (tmp_path / "FIX.4.4-SP3-MANAGER.header").write_text("4941,1736531,536 XA-I00001")
     (tmp_path / "FIX.4.4-SP3-MANAGER.body").write_text("118=1407966\x01")

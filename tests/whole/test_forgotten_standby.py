@@ -16,6 +16,8 @@ from scenes.peers.sshd import Sshd
 from scenes.trading.contradicted_trades import list_quantities
 from two_nodes import edit
 
+from node.core.base.version import PREVIOUS_MATCHING
+
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 
 CANCELLED, OBJECTED, UNCHANGED = 1, 2, 3
@@ -30,7 +32,9 @@ def succeeds(program: str, *arguments: str | Path) -> bool:
 def start_members(root: Path, stack: ExitStack, server: Sshd, earlier: str) -> Firms:
     """Run all hosts on the previous release. The manager's provider, sp2, has the standby `b`."""
     network = Consortium(root)
-    network.found(relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}])
+    network.found(
+        relationships=[{"broker": BROKER, "investor": MANAGER, "rules": RULES}], contract=PREVIOUS_MATCHING
+    )
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     firms.connect(BROKER)

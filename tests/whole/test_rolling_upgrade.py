@@ -31,6 +31,7 @@ from two_nodes import NEW, NODES, OLD, TwoNodes, edit
 
 from adapters.clock import epoch_microseconds
 from canonical.identifiers import FundAccount
+from node.core.base.version import PREVIOUS_MATCHING
 from node.core.store import raw_table
 from node.core.store.file import StoreDowngradedError, open_store
 from node.operations.recovery.restore import restore_store
@@ -179,10 +180,10 @@ def admit_guest(firms: Firms) -> str:
     return update.guest.id
 
 
-def start_members(root: Path, stack: ExitStack, program: str, **plan: str) -> Firms:
+def start_members(root: Path, stack: ExitStack, program: str, contract: str = PREVIOUS_MATCHING) -> Firms:
     network = Consortium(root)
     relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
-    network.found(relationships=relationships, **plan)
+    network.found(relationships=relationships, contract=contract)
     (root / "sp2/clients/manager-cp932.toml").unlink()
     firms = Firms(network, {BROKER: "sp1", MANAGER: "sp2"})
     for lei in firms.at:
@@ -285,6 +286,7 @@ def test_members_that_upgrade_beside_release_0_9_0_wait_for_it_and_lose_nothing(
 def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: str):
     with ExitStack() as stack:
         network = TwoNodes(tmp_path, stack)
+        network.version = PREVIOUS_MATCHING
         network.set_up()
         network.daemons[OLD].end()
         folder = network.folder(OLD)
@@ -308,7 +310,7 @@ def test_a_grown_provider_and_its_added_node_go_back(tmp_path: Path, earlier: st
 
 
 async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tmp_path: Path, earlier: str):
-    firms = TwoProviders(tmp_path, instructs=False)
+    firms = TwoProviders(tmp_path, instructs=False, contract=PREVIOUS_MATCHING)
     node = firms.scene.sp1
     archiver = Archiver(node)
     async with running(firms.scene):
@@ -326,7 +328,8 @@ async def test_the_earlier_release_recalls_a_trade_that_this_one_has_archived(tm
 
 
 async def test_a_store_that_0_10_0_has_converted_for_0_9_0_gets_its_objections_back(tmp_path: Path):
-    firms, python = TwoProviders(tmp_path), Path(build_earlier_program("0.10.0")).with_name("python")
+    firms = TwoProviders(tmp_path, contract=PREVIOUS_MATCHING)
+    python = Path(build_earlier_program("0.10.0")).with_name("python")
     node = firms.scene.sp2
     async with running(firms.scene):
         await firms.play(1, MISCORRECTED)
@@ -340,7 +343,8 @@ async def test_a_store_that_0_10_0_has_converted_for_0_9_0_gets_its_objections_b
 
 
 async def test_a_store_that_0_10_0_has_converted_for_any_release_is_restored(tmp_path: Path):
-    firms, python = TwoProviders(tmp_path), Path(build_earlier_program("0.10.0")).with_name("python")
+    firms = TwoProviders(tmp_path, contract=PREVIOUS_MATCHING)
+    python = Path(build_earlier_program("0.10.0")).with_name("python")
     node, query = firms.scene.sp2, "SELECT origin, bytes FROM raw ORDER BY id"
     async with running(firms.scene):
         await firms.play(1, SOUND)

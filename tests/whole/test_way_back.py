@@ -18,6 +18,7 @@ from scenes.settlement.instructed_custodians import status
 from scenes.trading.contradicted_trades import SOUND, list_quantities, read_states
 
 from adapters.clock import current_time
+from node.core.base.version import PREVIOUS_MATCHING
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 
@@ -35,7 +36,7 @@ class Close:
         stack.enter_context(patch.dict("consortium.CLIENTS", clear=True))
         self.network = network = Consortium(root)
         relationships = [{"broker": BROKER, "investor": MANAGER, "rules": RULES}]
-        network.found(relationships=relationships, replicas=len(SERVED))
+        network.found(relationships=relationships, replicas=len(SERVED), contract=PREVIOUS_MATCHING)
         self.firms = Firms(network, {lei: sp for sp, served in SERVED.items() for lei in served})
         for lei, sp in self.firms.at.items():
             network.folder(sp).joinpath("clients").mkdir(exist_ok=True)

@@ -319,13 +319,11 @@ def _stray(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage | 
 def _group_message(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage:
     first = group[0]
     problems = [*(problem for reading in group for problem in reading.problems), *_unshared(group, layout)]
-    fields: Fields = {LINE: str(first.line)}
-    for column in (*layout.group_by, *layout.shared):
-        if column in first.fields:
-            fields[column] = first.fields[column]
+    shared = tuple(column for column in (*layout.group_by, *layout.shared) if column in first.fields)
+    fields: Fields = {LINE: str(first.line), **{column: first.fields[column] for column in shared}}
     fields[ROWS] = [reading.fields for reading in _of_funds(group, layout)]
     problems.sort(key=lambda problem: problem.line or 0)
-    return NativeMessage(layout.name, fields, _capped(problems), first.line)
+    return NativeMessage(layout.name, fields, _capped(problems), first.line, shared=shared)
 
 
 def _of_funds(group: list[_ParsedRow], layout: DelimitedLayout) -> list[_ParsedRow]:

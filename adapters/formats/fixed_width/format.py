@@ -233,6 +233,7 @@ class FixedWidthFormat:
         """Build messages from details and parents. around: the file's header and trailer."""
         outer: Fields = {role: read.fields for role, read in around.items()}
         around_it = [problem for read in around.values() for problem in read.problems]
+        shared = (*self._layout.group_by, *self._layout.shared)
         for group in self._grouped(body):
             first = group[0]
             problems = [*around_it, *(problem for read in group for problem in read.problems)]
@@ -243,14 +244,12 @@ class FixedWidthFormat:
                 fields |= first.fields
                 fields[ROWS] = [{LINE: str(read.number), **read.fields} for read in group[1:]]
             elif self._layout.group_by:
-                common = (*self._layout.group_by, *self._layout.shared)
-                fields |= {name: first.fields[name] for name in common}
+                fields |= {name: first.fields[name] for name in shared}
                 fields[ROWS] = [{LINE: str(read.number), **read.fields} for read in group]
             else:
                 fields |= first.fields
-            yield NativeMessage(
-                self._layout.name, fields, tuple(problems[:PROBLEMS_PER_MESSAGE_MAX]), first.number
-            )
+            kept = tuple(problems[:PROBLEMS_PER_MESSAGE_MAX])
+            yield NativeMessage(self._layout.name, fields, kept, first.number, shared=shared)
 
     def _miscounted(self, parent: ParsedRecord, details: list[ParsedRecord]) -> Iterator[Problem]:
         """Yield a problem for each count or total of a parent that does not match its details."""

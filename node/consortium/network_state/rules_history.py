@@ -19,8 +19,8 @@ from canonical.rules.versions import RulesVersions
 from node.consortium.network.act_statements import AgreeRules
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.proposals import ActRejectedError
-from node.core.rules.document import RulesDocument
-from node.core.rules.mandate import MandateBounds, MandateError, measure_change
+from node.core.rules.document import RulesDocument, take_terms
+from node.core.rules.mandate import MandateBounds, MandateError, measure_changes
 
 FIRST_VERSION = 1
 LATEST = 2**63  # a ledger position after all entries
@@ -39,11 +39,13 @@ class ScheduledRules(NamedTuple):
     """A version in a relationship's order of precedence. position: of the signature that put it there.
 
     revised_on: the ledger date of that signature, if trades that were agreed before it keep their rules.
+    terms: a version that was signed later, whose terms this one has taken.
     """
 
     position: int
     act: AgreeRules
     revised_on: datetime.date | None
+    terms: AgreeRules | None = None
 
 
 class MandateClaim(NamedTuple):
@@ -112,7 +114,7 @@ class RulesHistory:
         None of their documents may be missing.
         """
         known = [one for one in self._judge((broker, investor)).schedule if one.position < position]
-        later = tuple((one.act.from_trade_date, self._documents[one.act.document].rules) for one in known)
+        later = tuple((one.act.from_trade_date, self._get_scheduled(one)) for one in known)
         signed_at = tuple(one.position if one.revised_on else 0 for one in known)
         return RulesVersions(
             network.first_rules[broker, investor], later, signed_at=signed_at if any(signed_at) else ()
@@ -121,11 +123,29 @@ class RulesHistory:
     def select(self, network: Network, sides: tuple[str, str], day: datetime.date, position: int) -> Rules:
         """Return the version that covers a trade date, as of a position. Raises RulesUnavailableError."""
         _, schedule, _, unjudged = self._judge(sides)
-        if (act := _find_act(schedule, day, position)) is None:
+        if (found := _find_scheduled(schedule, day, position)) is None:
             return network.first_rules[sides]
         if unjudged is not None and unjudged.position < position:
             raise _report_unavailable(unjudged.act)
-        return self._get_rules(act)
+        return self._get_scheduled(found)
+
+    def find_rules(self, act: AgreeRules) -> Rules | None:
+        """Return an agreed version with the terms that it has taken since; None if this node lacks them."""
+        schedule = self._judge((act.broker, act.investor)).schedule
+        found = next((one for one in reversed(schedule) if one.act == act), None)
+        is_known = found is not None and self.is_known(act) and self.is_known(found.terms or act)
+        return self._get_scheduled(found) if found is not None and is_known else None
+
+    def list_kept(self, document: RulesDocument, proposed_on: datetime.date) -> list[Rules]:
+        """List the later versions that the next one leaves in place. Raises RulesUnavailableError."""
+        schedule = self._judge((document.broker, document.investor)).schedule
+        return [
+            self._get_scheduled(one) for one in _list_kept(schedule, document.from_trade_date, proposed_on)
+        ]
+
+    def _get_scheduled(self, one: ScheduledRules) -> Rules:
+        rules = self._get_rules(one.act)
+        return take_terms(rules, self._get_rules(one.terms)) if one.terms else rules
 
     def _get_rules(self, act: AgreeRules) -> Rules:
         if not self.is_known(act):
@@ -134,12 +154,12 @@ class RulesHistory:
 
     def find_version(self, sides: tuple[str, str], day: datetime.date, position: int = LATEST) -> int:
         """Return the number of the version that covers a trade date, as of a position."""
-        act = _find_act(self._judge(sides).schedule, day, position)
-        return act.version if act is not None else FIRST_VERSION
+        found = _find_scheduled(self._judge(sides).schedule, day, position)
+        return found.act.version if found is not None else FIRST_VERSION
 
     def list_upcoming(self, sides: tuple[str, str], day: datetime.date) -> list[AgreeRules]:
         """List the versions that will come into force after a day, the earliest first."""
-        return _list_upcoming(self._judge(sides).schedule, day)
+        return [one.act for one in _list_upcoming(self._judge(sides).schedule, day)]
 
     def list_void(self, sides: tuple[str, str]) -> dict[int, CodedText]:
         """Return the versions that staff signed beyond what they stated, each with the reason."""
@@ -150,10 +170,7 @@ class RulesHistory:
         sides = (document.broker, document.investor)
         for act in self.missing(*sides):
             raise _report_unavailable(act)
-        replaced = self._list_replaced(
-            self._judge(sides).schedule, network.first_rules[sides], document.from_trade_date, proposed_on
-        )
-        return measure_change(replaced, document.rules)
+        return self._measure(self._judge(sides).schedule, network.first_rules[sides], document, proposed_on)
 
     def _judge(self, sides: tuple[str, str]) -> _Verdicts:
         agreed = self._agreed.get(sides, [])
@@ -168,33 +185,39 @@ class RulesHistory:
                     continue
             except RulesUnavailableError:
                 unjudged = one.scheduled
-            _extend(schedule, one)
+            # A document that this node lacks may pass its terms on, so the later versions are unknown too.
+            document = self._documents.get(one.scheduled.act.document)
+            _extend(schedule, one, passes_terms=document is None or bool(document.terms_continue))
         found = self._verdicts[sides] = _Verdicts(basis, schedule, void, unjudged)
         return found
 
     def _find_excess(self, schedule: Sequence[ScheduledRules], agreement: _Agreement) -> CodedText | None:
         """Return where a version goes beyond a signature by staff. Raises RulesUnavailableError."""
-        (_, act, _), proposed_on, claim = agreement
+        scheduled, proposed_on, claim = agreement
         if claim is None:
             return None
-        replaced = self._list_replaced(schedule, claim.first, act.from_trade_date, proposed_on)
+        if not self.is_known(scheduled.act):
+            raise _report_unavailable(scheduled.act)
         try:
-            needed = measure_change(replaced, self._get_rules(act))
+            needed = self._measure(
+                schedule, claim.first, self._documents[scheduled.act.document], proposed_on
+            )
         except MandateError as error:
             return error.reason
         return next(filter(None, (one.find_excess(needed) for one in claim.uses)), None)
 
-    def _list_replaced(
-        self,
-        schedule: Sequence[ScheduledRules],
-        first: Rules,
-        start: datetime.date,
-        proposed_on: datetime.date,
-    ) -> list[Rules]:
-        """List the rules that a new version would replace on any trade date."""
+    def _measure(
+        self, schedule: Sequence[ScheduledRules], first: Rules, new: RulesDocument, proposed_on: datetime.date
+    ) -> MandateBounds:
+        """Measure a new version against the rules that it would change on any trade date."""
+        start, changes = new.from_trade_date, list[tuple[Rules, Rules]]()
         kept = _list_kept(schedule, start, proposed_on)
-        acts = (_find_act(schedule, start), *_list_upcoming(schedule, start))
-        return [self._get_rules(act) if act else first for act in acts if act not in kept]
+        for one in (_find_scheduled(schedule, start), *_list_upcoming(schedule, start)):
+            if one not in kept:
+                changes.append((self._get_scheduled(one) if one else first, new.rules))
+        for later in map(self._get_scheduled, kept if new.terms_continue else ()):
+            changes.append((later, take_terms(later, new.rules)))
+        return measure_changes(changes)
 
     def list_revisions(self) -> list[ScheduledRules]:
         """List all relationships' versions that left the trades agreed before them as they were."""
@@ -240,7 +263,7 @@ class RulesHistory:
         sides, proposed_on = (act.broker, act.investor), self._proposed_on.pop(act.id, datetime.date.min)
         agreement = _Agreement(ScheduledRules(position, act, revised_on), proposed_on, claim)
         self._agreed.setdefault(sides, []).append(agreement)
-        _extend(self._schedule.setdefault(sides, []), agreement)
+        _extend(self._schedule.setdefault(sides, []), agreement, passes_terms=False)
 
     def list_signed_by_keys(self, broker: str, investor: str) -> list[tuple[int, AgreeRules]]:
         """Return those of `versions` that both firms signed with their identity keys."""
@@ -258,15 +281,17 @@ class RulesHistory:
         ]
 
 
-def _extend(schedule: list[ScheduledRules], agreement: _Agreement) -> None:
+def _extend(schedule: list[ScheduledRules], agreement: _Agreement, *, passes_terms: bool) -> None:
     new = agreement.scheduled
     kept = _list_kept(schedule, new.act.from_trade_date, agreement.proposed_on)
-    schedule.extend([new, *(new._replace(act=one) for one in kept)])
+    schedule.extend(
+        [new, *(new._replace(act=one.act, terms=new.act if passes_terms else one.terms) for one in kept)]
+    )
 
 
 def _list_kept(
     schedule: Sequence[ScheduledRules], start: datetime.date, proposed_on: datetime.date
-) -> list[AgreeRules]:
+) -> list[ScheduledRules]:
     """List the later versions that a new one leaves in place.
 
     A version replaces all others from its first trade date on. A backdated one corrects only the rules
@@ -275,17 +300,17 @@ def _list_kept(
     return _list_upcoming(schedule, proposed_on) if start <= proposed_on else []
 
 
-def _list_upcoming(schedule: Sequence[ScheduledRules], day: datetime.date) -> list[AgreeRules]:
-    acts = {one.act.version: one.act for one in schedule if one.act.from_trade_date > day}
-    due = (act for act in acts.values() if _find_act(schedule, act.from_trade_date) == act)
-    return sorted(due, key=lambda act: act.from_trade_date)
+def _list_upcoming(schedule: Sequence[ScheduledRules], day: datetime.date) -> list[ScheduledRules]:
+    latest = {one.act.version: one for one in schedule if one.act.from_trade_date > day}
+    due = (one for one in latest.values() if _find_scheduled(schedule, one.act.from_trade_date) == one)
+    return sorted(due, key=lambda one: one.act.from_trade_date)
 
 
-def _find_act(
+def _find_scheduled(
     schedule: Sequence[ScheduledRules], day: datetime.date, position: int = LATEST
-) -> AgreeRules | None:
-    known = (one.act for one in reversed(schedule) if one.position < position)
-    return next((act for act in known if act.from_trade_date <= day), None)
+) -> ScheduledRules | None:
+    known = (one for one in reversed(schedule) if one.position < position)
+    return next((one for one in known if one.act.from_trade_date <= day), None)
 
 
 def _report_unavailable(act: AgreeRules) -> RulesUnavailableError:

@@ -98,7 +98,7 @@ def check_feature(
     """
     chosen = contracts.all[-1].contract or ""
     if chosen.partition(":")[0] not in versions:
-        needed = min(versions)
+        needed = next(name for name in CONTRACTS if name in versions)
         remedy = f"vote on it first (yakujo propose contract {needed})"
         raise ActRejectedError(f"{feature} need {needed}: {remedy}")
     check_releases(feature, versions, installed, network)

@@ -16,6 +16,7 @@ ROOT = Path(node.__file__).resolve().parent.parent
 COMMIT_FILE = "commit"  # in a wheel's extra metadata
 GIT_SECONDS_MAX = 10
 PREVIOUS_RELEASE = "0.10.0"  # the only one that a member runs beside, and goes back to
+PREVIOUS_MATCHING = "matching/9"  # the newest version that it has
 UNNUMBERED = "0.9.0 or earlier"  # the releases that tell other hosts no number
 
 

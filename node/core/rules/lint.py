@@ -1,6 +1,6 @@
 """Errors and warnings about well-formed rules, for review before both sides sign them."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
 from adapters.messages import CodedText
@@ -150,6 +150,8 @@ def _commission(rules: Rules) -> Iterator[RuleWarning]:
         )
         if any(_covers(earlier, tariff) for earlier in tariffs[:place]):
             yield here, CodedText("lint_unreachable")
+        elif currency := _find_covered_currency(tariffs[:place], tariff):
+            yield here, CodedText("lint_unreachable_in", currency=currency)
     if rules.names_order_format and rules.compare.block.order_format.code is Code.NUFM:
         text = CodedText("lint_format_ignored")
         yield "compare.block.order_format", text
@@ -160,6 +162,15 @@ def _commission(rules: Rules) -> Iterator[RuleWarning]:
     if not general:
         text = CodedText("lint_other_orders")
         yield "commission.tariffs", text
+
+
+def _find_covered_currency(earlier: Sequence[Tariff], later: Tariff) -> str | None:
+    """Return a currency in which a wider tariff comes first. An equally wide one is a mere fallback."""
+    for one in earlier if later.currency is None else ():
+        limited = later.model_copy(update={"currency": one.currency})
+        if _covers(one, limited) and not _covers(limited, one):
+            return one.currency
+    return None
 
 
 def _covers(earlier: Tariff, later: Tariff) -> bool:

@@ -1,6 +1,6 @@
 """The bounds of a mandate, under which a firm's staff sign rules, and how much of one a rule change needs.
 
-Nodes decide by `measure_change` which rules are in force, also when they replay the ledger. Its results must
+Nodes decide by `measure_changes` which rules are in force, also when they replay the ledger. Its results must
 therefore never change: a wider mandate needs a new field in the bounds.
 
 A tolerance bound covers only `MNMX` limits under `by_currency`, with either firm as `holds`. It covers no
@@ -115,10 +115,10 @@ def describe_bounds(bounds: MandateBounds) -> CodedText:
     return CodedText(code, limits=limits)
 
 
-def measure_change(replaced: Iterable[Rules], new: Rules) -> MandateBounds:
-    """Return the least mandate for replacing all these rules. Raises MandateError if none suffices."""
+def measure_changes(changes: Iterable[tuple[Rules, Rules]]) -> MandateBounds:
+    """Return the least mandate for pairs of old and new rules. Raises MandateError if none suffices."""
     limits, changes_tariffs = dict[str, Decimal](), False
-    for old in replaced:
+    for old, new in changes:
         if key := next(_iter_differences(_dump_reserved(old), _dump_reserved(new), "rules"), None):
             raise MandateError(CodedText("mandate_reserved", key=key))
         _check_side_effects(old, new)

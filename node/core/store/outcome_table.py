@@ -213,7 +213,8 @@ def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[Fun
 def was_agreed_before(connection: sqlite3.Connection, result: Result) -> bool:
     """Return whether both sides agreed on the trade before a result, with or without its third party."""
     query = """SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
-        AND (status = 'MAGR' OR outcome GLOB '*waiting*' AND outcome ->> '$.waiting' IS NOT NULL) LIMIT 1"""
+        AND (status = 'MAGR' OR agreed IS NOT '' AND outcome GLOB '*waiting*'
+            AND outcome ->> '$.waiting' IS NOT NULL) LIMIT 1"""
     return bool(fetch_all(connection, declare(query, "outcome", text=1), result.trade, result.position))
 
 

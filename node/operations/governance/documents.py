@@ -29,6 +29,7 @@ from node.core.rules.document import RulesDocument
 from node.core.rules.lint import RuleWarning, describe_rule_errors
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.replica.ledger_head import read_ledger_head
+from node.reporting.inspection.rule_proposals import find_continuation_problem
 from node.reporting.inspection.store_reader import StoreReader
 
 
@@ -118,6 +119,8 @@ def find_signing_problem(view: StoreReader, document: PrivateDocument) -> str | 
     if text := find_version_problem(chosen):
         return f"{text}: sign rules once the members have voted for {NEWEST}"
     if text := describe_rule_errors(rules.rules):
+        return text
+    if text := find_continuation_problem(view, rules):
         return text
     # A fund whose code is mistyped pays the next tariff that fits. A new firm signs before it has any funds.
     has_funds = FundDirectory(view.network_state).search(rules.investor, limit=1)

@@ -34,12 +34,14 @@ class ComparedTrades:
         self._run, self._codes = run, codes
         self._originals = {
             (message.kind, message.reference): message
-            for statement in statements
-            for message in statement.messages
+            for statement in reversed(statements)  # a second use of a reference is rejected
+            for message in reversed(statement.messages)
             if isinstance(message, TradeMessage)
         }
         self._statements = {
-            (message.kind, message.reference): each for each in statements for message in each.messages
+            (message.kind, message.reference): each
+            for each in reversed(statements)
+            for message in each.messages
         }
         self._changes = {
             (each.sender, earlier): each.messages[0]
@@ -48,7 +50,7 @@ class ComparedTrades:
         }
         self._cancelled = [
             message
-            for message in self._originals.values()
+            for message in reversed(self._originals.values())
             if isinstance(self._get_change(message), Cancellation)
         ]
         self._seen = set[str]()
@@ -74,6 +76,8 @@ class ComparedTrades:
             sides = self._load_sides(name)
             if len(sides) == len(Role):
                 yield self._describe_paired(results[name], sides)
+            elif sides and name in results and results[name].status is TradeStatus.MATCH_AGREED:
+                yield self._build_trade(sides, "agreed", [*self._compare_statuses(sides)])  # by affirmation
             elif sides:
                 lone[name] = sides
         yield from self._describe_unpaired(lone)
@@ -210,15 +214,18 @@ class ComparedTrades:
     def _build_trade(
         self, sides: _Sides, verdict: Verdict, differences: Sequence[FieldDifference]
     ) -> TradeMatch:
-        messages = sides.get(Role.INVESTOR) or sides[Role.BROKER]
-        terms, figures = messages[0].terms, _outline(messages)
-        description = (
-            f"{terms.side.value} {figures['quantity']} of {terms.instrument.isin} on {terms.trade_date}"
-        )
+        description = describe_trade(sides.get(Role.INVESTOR) or sides[Role.BROKER])
         broker, investor = (
             tuple(dict.fromkeys(each.reference for each in sides.get(role, ()))) for role in Role
         )
         return TradeMatch(description, verdict, broker, investor, tuple(dict.fromkeys(differences)))
+
+
+def describe_trade(messages: Sequence[TradeMessage]) -> str:
+    """Describe the trade of one side's messages: "buy 1000 of US0378331005 on 2027-01-06"."""
+    terms, quantity = messages[0].terms, _outline(messages)["quantity"]
+    security = terms.instrument.isin or terms.instrument.japan_code
+    return f"{terms.side.value} {quantity} of {security} on {terms.trade_date}"
 
 
 def get_superseded(message: Message) -> str | None:

@@ -10,9 +10,9 @@ from adapters.clock import current_time
 from adapters.errors import YakujoError
 from canonical.problems import Problem, Rule
 from node.consortium.network_state.state import NetworkState
-from node.core.store.store import fetch_all
 from node.operations.translation.compared_trades import ComparedTrades, get_superseded
 from node.operations.translation.implied_codes import ImpliedCodes
+from node.operations.translation.message_accounts import MessageAccounts
 from node.operations.translation.missing_currency import (
     lacks_currency,
 )
@@ -25,13 +25,11 @@ from node.operations.translation.results import (
     TradeMatch,
     TranslationNote,
 )
-from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.preview.dry_run import scratch_run
 
 MESSAGES_MAX: Final = 2000
 _FILES: Final = ("first file", "second file")
-_REJECTED: Final = "SELECT problems, codes FROM refused ORDER BY rowid"
 _OTHERWISE: Final = {"agreed": "all figures agree", "consistent": "all figures that both sides state agree"}
 _RULES_NOTE: Final = TranslationNote(
     "assumed", "the default rules, without the tariffs and tolerances that two firms sign"
@@ -65,10 +63,9 @@ def compare_readings(first: ParsedInput, second: ParsedInput) -> MatchReport:
         problems += (
             problem.model_copy(update={"text": f"{problem.text} ({name})"}) for problem in reading.problems
         )
-    if not (first.statements and second.statements):
+    if not (statements := [*first.statements, *second.statements]):
         return MatchReport((), tuple(problems), tuple(notes))
-    statements = [*first.statements, *second.statements]
-    if len({statement.sender for statement in statements}) == 1:
+    if first.statements and second.statements and len({statement.sender for statement in statements}) == 1:
         own = statements[0].sender
         raise YakujoError(
             f"both files are the {ROLE_NAMES[own]}'s: give one of the {ROLE_NAMES[OPPOSITE[own]]}"
@@ -108,7 +105,7 @@ def _match(
 ) -> tuple[list[TradeMatch], list[Problem]]:
     network = codes.build_network()
     with scratch_run(NetworkState(network), network.members[0].sp, {}, current_time(UTC).date()) as run:
-        compared = ComparedTrades(run, statements, codes)
+        compared, accounts = ComparedTrades(run, statements, codes), MessageAccounts(run, statements)
         # A response needs the message that it answers. A change after the match would wait for consent.
         changing = {each.sender for each in statements if get_superseded(each.messages[0])}
         for statement in sorted(
@@ -119,7 +116,5 @@ def _match(
             )
             run.receive(staff_name(LEIS[statement.sender]), encode_staff_messages(messages))
             compared.take_results()
-        rejections = [
-            problem for row in fetch_all(run.connection, _REJECTED) for problem in load_problems(*row)
-        ]
-        return [*compared.describe()], rejections
+            accounts.note_rejections(statement)
+        return accounts.complete([*compared.describe()])

@@ -4,12 +4,13 @@ import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import closing
 
+from canonical.contracts import CONTRACTS
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.data_folder import lock_data_folder
 from node.consortium.setup.settings import NodeSettings
-from node.core.base.version import PREVIOUS_RELEASE
+from node.core.base.version import PREVIOUS_MATCHING, PREVIOUS_RELEASE
 from node.core.store import outbox_table
 from node.core.store.file import as_store_error, close_store, open_store
 from node.core.store.reversal import PREVIOUS_VERSION, revert_tables
@@ -45,6 +46,13 @@ def roll_back(
 
 def _iter_obstacles(connection: sqlite3.Connection, state: NetworkState, sp: str) -> Iterator[str]:
     """Describe what the previous release would skip, lose or misread. Each release rewrites this."""
+    names = list(CONTRACTS)
+    known = names[: names.index(PREVIOUS_MATCHING) + 1]
+    chosen = {one.contract.partition(":")[0] for one in state.contracts.all if one.contract}
+    # Even after a vote back, it could neither replay that version's entries nor read its records.
+    yield from (
+        f"it lacks {name}, which this network has chosen" for name in sorted(chosen.difference(known))
+    )
     outdated = set(list_outdated_nodes(connection, state)) - {sp}
     # It would publish a waiting withdrawal, and the other provider would take the instruction for live.
     for lei in sorted(lei for lei, kind in outbox_table.list_queues(connection) if kind == "dispatch"):

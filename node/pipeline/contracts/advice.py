@@ -20,6 +20,7 @@ from canonical.contracts.facade import (
     likely_partner,
     message_of,
     messages_key,
+    read_head,
     relationship,
 )
 from canonical.contracts.state import Working
@@ -294,8 +295,8 @@ def _half_of(working: Working, outcome: AnyOutcome) -> Half | None:
     if isinstance(outcome, Receipt):
         first, between = outcome.sources[0], relationship(outcome.broker, outcome.investor)
         record = message_of(working.view, between, first.author, first.kind, first.reference)
-        half = working.get(half_key(record.half), Half) if record is not None else None
-        return half if half is not None and half.opened == outcome.position else None
+        head = read_head(working.view, record.half) if record is not None else None
+        return working.get(half_key(head.id), Half) if head and head.opened == outcome.position else None
     if isinstance(outcome, Result) and outcome.alleged is not None:
         return working.get(half_key(outcome.trade), Half)
     return None

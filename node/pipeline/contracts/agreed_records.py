@@ -6,8 +6,8 @@ from pydantic import ValidationError
 
 from canonical.agreed.builder import build_agreed
 from canonical.agreed.revisions import find_amendment, is_locked, keep_unamended_funds
-from canonical.base import Canonical
 from canonical.contracts import WITH_AGREED_TRADE
+from canonical.contracts.facade import read_after
 from canonical.contracts.state import Decision, View
 from canonical.message import TrustBankAffirmation
 from canonical.result import Result
@@ -51,11 +51,7 @@ def without_records(matched: MatchedSubmission) -> MatchedSubmission:
 def _build_record(
     connection: sqlite3.Connection, before: View, matched: MatchedSubmission, result: Result
 ) -> str:
-    changes = matched.decision.changes
-
-    def after(key: str) -> Canonical | None:
-        return changes[key] if key in changes else before(key)
-
+    after = read_after(before, matched.decision.changes)
     if was_agreed := is_locked(before, result.trade):
         preserve_reconstruction(connection, result.trade, result.position)
     if result.agreed is not None:

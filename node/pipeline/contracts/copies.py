@@ -14,6 +14,7 @@ from canonical.contracts.facade import (
     half_key,
     has_feature,
     message_of,
+    read_after,
     read_drafts,
 )
 from canonical.contracts.state import Decision, View
@@ -157,10 +158,7 @@ def _collect_cancelled(decision: Decision, author: Role) -> set[str]:
 
 def _is_applied(before: View, decision: Decision, author: Role, request: Message) -> bool:
     """Return whether an entry has put a request into effect, rather than left it pending or ended it."""
-
-    def after(key: str) -> Canonical | None:
-        return decision.changes[key] if key in decision.changes else before(key)
-
+    after = read_after(before, decision.changes)
     record = message_of(after, pair_key(request), author, request.kind, request.reference)
     return record is not None and record.live and not record.asks
 

@@ -11,7 +11,6 @@ import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from canonical.base import Canonical
 from canonical.contracts.facade import (
     Half,
     MessageRecord,
@@ -19,6 +18,7 @@ from canonical.contracts.facade import (
     Stating,
     half_key,
     messages_key,
+    read_after,
 )
 from canonical.contracts.state import Decision, View
 from canonical.message import Cancellation, Kind, Message, Role
@@ -39,6 +39,7 @@ class EndedMessages:
     ) -> None:
         self._connection, self._before, self._decision = connection, before, decision
         self._like, self._author = like, author
+        self._read_after = read_after(before, decision.changes)
 
     def list_ended(self, references: Iterable[str], sent: Sequence[Message]) -> tuple[str, ...]:
         """Select the statements that are no longer in force, and that none of the messages `sent` names."""
@@ -110,9 +111,6 @@ class EndedMessages:
         return (
             [one for one in found.messages if one.live or not one.asks] if isinstance(found, Messages) else []
         )
-
-    def _read_after(self, key: str) -> Canonical | None:
-        return self._decision.changes[key] if key in self._decision.changes else self._before(key)
 
     def _build_key(self, reference: str) -> str:
         return messages_key(pair_key(self._like), self._author, reference)

@@ -22,6 +22,7 @@ from canonical.contracts.facade import (
     half_key,
     mentioned,
     mentions_key,
+    read_after,
     trade_key,
     update_price_index,
 )
@@ -229,7 +230,7 @@ def add_lone_sides(
 
     sides: the relationship that the judgement belongs to; no other is changed.
     """
-    book = Book(Working(lambda key: changes[key] if key in changes else view(key)))
+    book = Book(Working(whole := read_after(view, changes)))
     for one in left:
         half = book.find(one.half)
         if half is None or (half.broker, half.investor) != sides:
@@ -245,7 +246,8 @@ def add_lone_sides(
         flags = {"agreed": one.agreed, "stirred": one.stirred, "waits": False, "candidates": ()}
         book.put(half.model_copy(update=flags))
     book.close()
-    return update_price_index(view, {**changes, **book.working.changes})
+    stored = whole.store(book.working.changes, by_fund=whole.has_read_funds)
+    return update_price_index(view, {**changes, **stored})
 
 
 def _terms(submission: Submission) -> Terms | None:

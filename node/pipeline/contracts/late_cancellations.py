@@ -20,6 +20,7 @@ from canonical.contracts.facade import (
     is_acceptance,
     message_of,
     messages_key,
+    read_head,
     relationship,
 )
 from canonical.contracts.state import Working
@@ -60,7 +61,7 @@ def _may_be_late(connection: sqlite3.Connection, working: Working, outcome: Rece
     ):
         return False
     record = message_of(working.view, between, first.author, first.kind, first.reference)
-    if record is None or working.get(half_key(record.half), Half) is not None:
+    if record is None or read_head(working.view, record.half) is not None:
         return False
     return not any(outcome_table.results_at(connection, outcome.position))
 

@@ -91,7 +91,7 @@ class SubmissionMatcher:
             if submission is not None and fault is None
         ]
         changed: dict[str, Canonical | None] = {}
-        recorded = self._records.get
+        recorded = self._records.get_stored
 
         def view(key: str) -> Canonical | None:
             return changed[key] if key in changed else recorded(connection, key)

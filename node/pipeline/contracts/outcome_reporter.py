@@ -6,7 +6,7 @@ from functools import partial
 from typing import NamedTuple
 
 from canonical.answer import Answer, Finality, answers
-from canonical.contracts.facade import Alone
+from canonical.contracts.facade import Alone, WholeView
 from canonical.contracts.state import Working
 from canonical.finality import with_finality
 from canonical.hearing import unheard_of
@@ -67,7 +67,7 @@ class OutcomeReporter:
         is_new: bool = False,
     ) -> None:
         """Queue both parties' deliveries for outcomes. is_new: just matched, and possibly a resend."""
-        alone = Alone(Working(partial(self._records.get, connection))) if outcomes else None
+        alone = Alone(Working(WholeView(partial(self._records.get_stored, connection)))) if outcomes else None
         for result in (one for one in outcomes if isinstance(one, Result)):  # before any is instructed
             parties, is_agreed = (result.broker, result.investor), result.status is TradeStatus.MATCH_AGREED
             instruction_table.clear_exposures(connection, parties, result.trade, is_agreed=is_agreed)

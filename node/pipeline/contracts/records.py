@@ -6,10 +6,12 @@ Consecutive entries often change the same records, as the two sides of a trade d
 import json
 import sqlite3
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from canonical.base import Canonical
 from canonical.contracts import RECORDS, is_list
+from canonical.contracts.facade import may_be_part, read_whole
 from canonical.result import AnyOutcome
 from node.core.store.statements import declare
 from node.pipeline.contracts.colliding_ids import HalfIds
@@ -42,7 +44,12 @@ class MatchStateCache:
         self._results: dict[int, Sequence[AnyOutcome]] = {}
 
     def get(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
-        """Return the current record at `key`, including unwritten changes, or None."""
+        """Return the current record at `key`, including unwritten changes, or None. A side is whole."""
+        record = self.get_stored(connection, key)
+        return read_whole(partial(self.get_stored, connection), key) if may_be_part(record) else record
+
+    def get_stored(self, connection: sqlite3.Connection, key: str) -> Canonical | None:
+        """Return the current record at `key` as the matching stores it: of a large side only the head."""
         if key in self._changed:
             return self._changed[key]
         if key in self._recent:

@@ -30,12 +30,14 @@ from canonical.trade import Terms
 from node.core.store import decrypted_table
 from node.pipeline.executions.records import Order, OrderDay, read_order
 from node.pipeline.history.drafts import find_draft
-from node.pipeline.history.pending_submissions import find_pending
+from node.pipeline.history.pending_submissions import find_pending, name_notices
 from node.pipeline.history.sides import (
     find_linked_sides,
     find_shared_report,
+    list_linked_ids,
     list_messages_in_force,
     list_superseded,
+    load_head,
     load_side,
     open_state,
 )
@@ -159,7 +161,7 @@ def _find_linked(
 ) -> BlockNotice | None:
     """Find the notice with one number: a queued report first, else one on the ledger."""
     cancelled, with_funds, is_cancelled = set[str](), None, False
-    for message, submission in _iter_queued(connection, order, link):
+    for message, submission in _iter_queued(connection, order, link, name_notices(link.value)):
         if isinstance(message, Cancellation):
             cancelled.add(message.cancels)
         elif isinstance(message, ExecutionNotice) and _is_of(message.terms, order, day):
@@ -170,11 +172,10 @@ def _find_linked(
                 return queued
             with_funds = with_funds or queued._replace(booked=(message.terms, format_block(message.block)))
     between = relationship(order.broker, order.investor)
-    sides = (
-        one
-        for one in find_linked_sides(connection, between, link.kind, link.value)
-        if one.role is Role.BROKER
+    heads = (
+        load_head(connection, name) for name in list_linked_ids(connection, between, link.kind, link.value)
     )
+    sides = (one for one in heads if one and one.role is Role.BROKER)
     own = filter(
         None,
         (
@@ -197,10 +198,10 @@ def _find_linked(
 
 
 def _iter_queued(
-    connection: sqlite3.Connection, order: Order, link: Link
+    connection: sqlite3.Connection, order: Order, link: Link, name: str = ""
 ) -> Iterator[tuple[Message, Submission]]:
-    """Yield the queued messages with an order's number, latest first, each with its submission."""
-    for one in find_pending(connection, order.broker, link.value):
+    """Yield the queued messages with an order's number, latest first. name: a narrower key than that."""
+    for one in find_pending(connection, order.broker, name or link.value):
         if one.messages[0].investor.lei == order.investor:
             yield from ((message, one) for message in reversed(one.messages) if link in message.links)
 

@@ -78,7 +78,7 @@ def find_pending(connection: sqlite3.Connection, sender: str, *names: str) -> It
         texts = [json.dumps(name.partition("\n")[0], ensure_ascii=False) for name in names]
         bodies = outbox_table.search_submissions(connection, sender, texts)
     found = (SUBMISSION.validate_json(body) for body in bodies)
-    return (one for one in found if not _names_in(one).isdisjoint(names))
+    return (one for one in found if not list_keys(one).isdisjoint(names))
 
 
 def list_pending_bodies(connection: sqlite3.Connection, sender: str, *keys: str) -> list[bytes]:
@@ -173,11 +173,11 @@ def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
         for statement in _TABLE:
             connection.execute(statement)
         new = fetch_all(connection, _NEW, sender)
-    if rows := [(sender, name, row) for row, body in new for name in _names_in(parse_recent(body.decode()))]:
+    if rows := [(sender, name, row) for row, body in new for name in list_keys(parse_recent(body.decode()))]:
         connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
 
 
-def _names_in(submission: Submission) -> set[str]:
+def list_keys(submission: Submission) -> set[str]:
     """Return a submission's lookup keys. Synthetic keys are multi-line, unlike real references."""
     names: set[str | None] = set()
     for message in submission.messages:
@@ -193,6 +193,8 @@ def _names_in(submission: Submission) -> set[str]:
         is_unnamed = UNNUMBERED.fullmatch(message.reference) or is_generated(message.reference)
         if is_unnamed and isinstance(message, AllocationInstruction | ExecutionNotice):
             names.add(_build_price_key(message.terms.instrument.isin, message.block.price.value))
+        if message.kind in (Kind.EXECUTION_NOTICE, Kind.CANCELLATION):
+            names.update(name_notices(link.value) for link in message.links)
         if message.kind is Kind.CANCELLATION:
             names.add(_ANY_CANCELLATION)
         elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
@@ -201,6 +203,11 @@ def _names_in(submission: Submission) -> set[str]:
     if isinstance(first, ExecutionNotice) and (others or not first.links):
         names.add(_name_deal(first, is_implied=bool(others)))
     return {name for name in names if name}
+
+
+def name_notices(link: str) -> str:
+    """Return the key of the notices and cancellations with a link's value, without its confirmations."""
+    return f"{link}\nnotices"
 
 
 def _name_deal(notice: ExecutionNotice, *, is_implied: bool) -> str:

@@ -4,6 +4,7 @@ import json
 import sqlite3
 from collections.abc import Iterator
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 from canonical.amounts import plain
@@ -27,13 +28,16 @@ from canonical.contracts.facade import (
     lines_of,
     link_key,
     link_text,
+    may_be_part,
     messages_key,
+    read_whole,
+    relationship,
 )
 from canonical.contracts.state import View
 from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.result import Source
-from canonical.trade import Terms
+from canonical.trade import Side, Terms
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -49,12 +53,26 @@ _OF_DAY = """
         WHERE (CAST(stated.value ->> '$.block.price' AS REAL) BETWEEN ?3 AND ?4) IS NOT FALSE
         OR instr(stated.value -> '$.links', substr(json_quote(?5), 2)) AND ?5 <> ''))
 """
+_OF_PATTERN = "SELECT value FROM state WHERE key > 'economics/' AND key < 'economics0' AND key GLOB ?"
 
 
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
     """Return the side of a trade with this id, or None."""
     kept = _record(connection, half_key(name)) if name is not None else None
+    return _parse_side(connection, kept) if kept is not None else None
+
+
+def load_head(connection: sqlite3.Connection, name: str) -> Half | None:
+    """Return a side with all its notices and reports. A large one may lack single confirmations."""
+    kept = _record(connection, half_key(name))
     return Half.model_validate_json(kept) if kept is not None else None
+
+
+def _parse_side(connection: sqlite3.Connection, text: str) -> Half:
+    """Parse a side's record, and add the funds that a large one keeps in their own."""
+    side = Half.model_validate_json(text)
+    whole = open_state(connection)(half_key(side.id)) if may_be_part(side) else side
+    return whole if isinstance(whole, Half) else side
 
 
 def list_side_ids(connection: sqlite3.Connection, name: str) -> list[str]:
@@ -174,7 +192,40 @@ def find_sides_of_day(
     bounds = (str(prices[0]), str(prices[1])) if prices else (None, None)
     for prefix in economics_keys(alike, {"quantity": ""})[:1]:
         rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), *bounds, order)
-        yield from (Half.model_validate_json(kept) for (kept,) in rows)
+        yield from (_parse_side(connection, kept) for (kept,) in rows)
+
+
+def find_sides_of_security(
+    connection: sqlite3.Connection, parties: tuple[str, str], terms: Terms
+) -> Iterator[Half]:
+    """Yield the unarchived purchases and sales of a security between two firms, on any trade date."""
+    for side in Side:
+        alike = Half(
+            id="",
+            role=Role.BROKER,
+            broker=parties[0],
+            investor=parties[1],
+            opened=0,
+            terms=terms.model_copy(update={"side": side}),
+        )
+        for key in economics_keys(alike, {"quantity": ""})[:1]:
+            prefix = key.removesuffix(
+                f"{terms.trade_date}/"
+            )  # a date begins with a digit, as a quantity does
+            rows = fetch_all(connection, declare(_OF_DAY, "state"), prefix, half_key(""), None, None, "")
+            yield from (Half.model_validate_json(kept) for kept in dict.fromkeys(kept for (kept,) in rows))
+
+
+def find_own_sides(
+    connection: sqlite3.Connection, lei: str, role: Role, side: str, quantity: Decimal
+) -> Iterator[Half]:
+    """Yield a firm's unarchived purchases or sales of a quantity, with any counterparty, security or date."""
+    between = relationship(lei, "*") if role is Role.BROKER else relationship("*", lei)
+    pattern = f"economics/{between}/{side}/*/{plain(quantity)}"
+    rows = fetch_all(connection, declare(_OF_PATTERN, "state"), pattern)
+    names = (half_of(card) for (kept,) in rows for card in Index.model_validate_json(kept).cards)
+    found = (load_side(connection, name) for name in dict.fromkeys(names))
+    yield from (one for one in found if one and one.role is role)
 
 
 def find_message_records(
@@ -219,7 +270,7 @@ def iter_open_sides(connection: sqlite3.Connection) -> Iterator[Half]:
     """Yield every side that is not agreed, or whose trade has a change that waits for consent."""
     query = """SELECT value FROM main.state WHERE class = 'Half'
         AND (value ->> 'waits' OR value ->> 'agreed' IS NOT TRUE)"""
-    return (Half.model_validate_json(kept) for (kept,) in connection.execute(declare(query, "state")))
+    return (_parse_side(connection, kept) for (kept,) in connection.execute(declare(query, "state")))
 
 
 def open_state(connection: sqlite3.Connection) -> View:
@@ -230,7 +281,7 @@ def open_state(connection: sqlite3.Connection) -> View:
         row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
 
-    return read
+    return partial(read_whole, read)
 
 
 def _record(connection: sqlite3.Connection, key: str) -> str | None:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from canonical.message import Kind, Role
 from canonical.result import Result, Source
 from node.core.store import outcome_table
+from node.pipeline.history.own_references import find_booked_references
 
 _STATEMENTS = (
     Kind.ALLOCATION_INSTRUCTION,
@@ -17,9 +18,13 @@ _STATEMENTS = (
 
 
 def name_trade(connection: sqlite3.Connection, trade: str, reader: Role) -> str:
-    """Return a trade's first agreed reference, the reader's own if any. A later one may be generated."""
+    """Return a trade's first agreed reference as its firm has booked it, the reader's own if any."""
     stated = [one for one in list_agreed_sources(connection, trade) if one.kind in _STATEMENTS]
-    return min(stated, key=lambda one: one.author is not reader).reference if stated else trade
+    if not stated:
+        return trade
+    first = min(stated, key=lambda one: one.author is not reader)
+    booked = find_booked_references(connection, trade, first.author, [(first.reference, first.raw)])
+    return next(iter(booked), first.reference)
 
 
 def list_agreed_sources(connection: sqlite3.Connection, trade: str) -> Iterator[Source]:

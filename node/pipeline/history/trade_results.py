@@ -14,7 +14,7 @@ from typing import NamedTuple
 from pydantic import BaseModel
 
 from canonical.message import Role
-from canonical.result import ChangeState, FundState, Result, TradeStatus, result_id
+from canonical.result import Allegement, ChangeState, Deadline, FundState, Result, TradeStatus, result_id
 from canonical.trade_ids import plain_id
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -55,6 +55,8 @@ class ResultHeader(BaseModel):
     trade: str
     status: TradeStatus
     change: ChangeState | None = None
+    deadline: Deadline | None = None
+    alleged: Allegement | None = None
     funds_matched: int = 0
     funds_total: int = 0
 

@@ -25,7 +25,7 @@ from canonical.base import Canonical
 from canonical.encoding import canonical_bytes
 from canonical.message import ChangeResponse, Message, Role
 from canonical.release.finding import Finding
-from canonical.result import Result, TradeStatus
+from canonical.result import Rejection, Result, TradeStatus
 from canonical.settlement.annotations import list_parts
 from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.next_step import Standing
@@ -157,6 +157,7 @@ class DryRun:
         self._parser = self._build_parser()
         self._log = EffectLog(connection, self._instructor.list_own_findings)
         self.submissions = list[Submission]()  # all that the matching has seen
+        self.rejections = list[Rejection]()  # by the matching; those of intake are in the store
         self._requests = dict[str, Submission]()  # for a change of an agreed trade, by trade
 
     @property
@@ -395,6 +396,7 @@ class DryRun:
             self._log.disclosed_to.add(sender)
         self._matching.store_one(connection, entry, decided)
         self.submissions.append(decided.submission)
+        self.rejections += (one for one in decided.decision.outcomes if isinstance(one, Rejection))
         self._log.note_submission(decided.submission, decided.decision.outcomes)
         for one in decided.decision.outcomes:
             if isinstance(one, Result):

@@ -33,7 +33,8 @@ DOUBTS: Final = Capability(
     "doubts", "a message that is not applied also holds what its firm sends through another provider"
 )
 GUEST_HANDOVER: Final = Capability("guest-handover", "a firm keeps its guests when it changes providers")
-CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS, GUEST_HANDOVER)
+CONTINUING_TERMS: Final = Capability("continuing-terms", "new terms reach the rules signed for later dates")
+CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS, GUEST_HANDOVER, CONTINUING_TERMS)
 """The capabilities of this release. The next release deletes them, since all its members have them."""
 
 PREVIOUS_NAMES: Final = (

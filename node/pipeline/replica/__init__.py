@@ -6,7 +6,7 @@ catch_up_queue                          matches the past of relationships that h
 governance, checkpoints, day_shredder   three handlers: governance acts, signed roots, destroyed days
 own_documents                           the handler of an institution's SSIs and funds
 announcements                           members' capabilities, and the salt of a rebuilt ledger
-removed_users                           ends the proposals of users whom a firm has removed
+overtaken_proposals, proposal_closer    judge and end the proposals that can no longer be approved
 destroyed_arrivals                      purges a destroyed day's messages that never reached matching
 destroyed_days                          members' judgements of entries that depended on a destroyed day
 invalid_blocks, skipped_entries         invalid blocks; entries that could not be matched on arrival

@@ -329,7 +329,7 @@ class EntryApplier:
             self._handlers.own.funds.share(connection, self._size)
             self._handlers.own.announcements.announce(connection)
             self._handlers.own.guests.queue_acts(connection)
-            self._handlers.own.removed_users.end_proposals(connection)
+            self._handlers.own.proposals.end_proposals(connection)
             if self._handlers.checkpoints.is_overdue(connection):
                 self._handlers.checkpoints.sign(connection)
 
@@ -421,9 +421,10 @@ class EntryApplier:
     def _take_sealed(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
         if entry.kind is EntryKind.DEED:
             action = self._handlers.casework.store_action(connection, place.sp, place.position, entry)
-            self._handlers.own.removed_users.note_proposal(place.position)
-            if action is not None and is_decision(action):
-                self._handlers.instructing.apply_decision(connection, action)
+            if action is not None:
+                self._handlers.own.proposals.note_action(action, place.position)
+                if is_decision(action):
+                    self._handlers.instructing.apply_decision(connection, action)
             return
         if entry.kind is EntryKind.DOUBT:
             self._handlers.casework.store_doubt(connection, place.sp, place.position, entry)

@@ -11,7 +11,7 @@ from node.pipeline.funds.table import refresh_rows
 from node.pipeline.guests.admission import GuestAdmission
 from node.pipeline.guests.records import apply_guest_document, is_guest_document
 from node.pipeline.replica.announcements import AnnouncementHandler
-from node.pipeline.replica.removed_users import RemovedUsers
+from node.pipeline.replica.proposal_closer import ProposalCloser
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.ssis.ssi import apply_ssi_document, index_stored_changes
 
@@ -23,7 +23,7 @@ class OwnDocumentHandler:
         self._sp, self._state, self._instructor = sp, state, instructor
         self.funds = FundSharer(sp, state)
         self.guests = GuestAdmission(sp, state, ring)
-        self.removed_users = RemovedUsers(sp, state)
+        self.proposals = ProposalCloser(sp, state)
         self.announcements = AnnouncementHandler(sp, state)
 
     def load_stored(self, connection: sqlite3.Connection) -> None:
@@ -43,16 +43,16 @@ class OwnDocumentHandler:
         elif is_people_document(document):
             if sp == self._sp:  # no other provider decides who signs in here
                 store_people_document(connection, position, document)
-                self.removed_users.note_people_record()
+                self.proposals.note_people_record()
         elif is_guest_document(document):
             self.guests.note_guest_record()
-            self.removed_users.note_proposal(position)
+            self.proposals.note_change(document.broker, position)
             for one in apply_guest_document(
                 connection, self._state, position, document, is_own=sp == self._sp
             ):
                 self._apply_ssis(connection, position, one)
         else:
-            self.removed_users.note_proposal(position)
+            self.proposals.note_change(document.broker, position)
             self._apply_ssis(connection, position, document)
         refresh_rows(connection, self._state.fund_rows)
         self._state.guests.refresh(connection)

@@ -98,6 +98,7 @@ def _answer_conflicts(connection: sqlite3.Connection, action: UserAction, marks:
         position=record.position,
         settlement_date=record.terms.settlement_date,
         is_answer=True,
+        upto=record.position if action.act == Act.CONFIRM_FIGURES else 0,
     )
     for note in build_answer_notes(model, action.offer, marks):
         request_clearance(connection, note)

@@ -85,6 +85,9 @@ _INDEXED = (
     "SELECT id, content FROM standing_index CROSS JOIN standing_change USING (id)"
     " WHERE standing_index.institution = ?"
 )
+_DECIDED_SINCE = """SELECT proposal, MAX(position) FROM standing_index CROSS JOIN standing_change USING (id)
+    WHERE standing_index.institution = ? AND proposal != '' AND position > ? AND content ->> 'approves'
+    GROUP BY proposal"""
 
 
 class SsiChange(NamedTuple):
@@ -251,6 +254,31 @@ def list_pending_changes(connection: sqlite3.Connection, institution: str) -> tu
 def find_change(connection: sqlite3.Connection, institution: str, name: str) -> SsiChange | None:
     """Return an institution's change by its id."""
     return next(iter(_pair_decisions(_read_steps(connection, institution, name))), None)
+
+
+def locate_change(connection: sqlite3.Connection, name: str) -> int:
+    """Return the ledger position of a stored proposal."""
+    query = "SELECT position FROM standing_change WHERE id = ?"
+    return int(fetch_all(connection, query, bytes.fromhex(name))[0][0])
+
+
+def list_approved_since(
+    connection: sqlite3.Connection, institution: str, position: int
+) -> Iterator[tuple[SsiChange, int, SsiDecision]]:
+    """Yield the changes that were approved after a ledger position, each with its decision's place."""
+    for name, decided in fetch_all(connection, _DECIDED_SINCE, institution, position):
+        change = find_change(connection, institution, name)
+        if change is not None and change.answer is not None and change.answer.approves:
+            yield change, decided, change.answer
+
+
+def list_recent_changes(connection: sqlite3.Connection, institution: str, count: int) -> list[SsiChange]:
+    """Return an institution's pending changes, and the `count` that were decided last."""
+    query = """SELECT proposal FROM standing_index WHERE institution = ? AND number > 0
+        ORDER BY number DESC LIMIT ?"""
+    names = dict.fromkeys(name for (name,) in fetch_all(connection, query, institution, count))
+    decided = (find_change(connection, institution, name) for name in names)
+    return [*list_pending_changes(connection, institution), *(one for one in decided if one and one.answer)]
 
 
 def next_decision_number(connection: sqlite3.Connection, institution: str) -> int:

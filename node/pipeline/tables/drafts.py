@@ -165,8 +165,7 @@ class Draft:
 
 def build_drafts(layout: Layout, rows: Sequence[Row], others: Sequence[Row] = ()) -> list[Draft]:
     """Return the trades in the order of their first rows. others: can be no trades, and each stand alone."""
-    if layout.contract.sampled:  # a link's file
-        assign_days(rows)
+    assign_days(rows)
     versions = (version for own in (rows, *([row] for row in others)) for version in group_rows(layout, own))
     drafts = sorted((Draft(*version) for version in versions), key=lambda draft: draft.line)
     for draft in drafts:

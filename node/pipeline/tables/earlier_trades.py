@@ -10,6 +10,7 @@ from functools import partial
 
 from canonical.identifiers import Party
 from canonical.message import Cancellation, Message
+from node.pipeline.history.dated_names import add_date, remove_date
 from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
@@ -192,7 +193,7 @@ def _classify_cancellation(
     sent: SentTrades, rows: RowIdentity, reference: str, earlier: Sequence[SentTrade]
 ) -> Verdict:
     if not (current := _find_corrected(sent, rows, rows.targets[0])):
-        if not earlier and rows.holds_state and _is_with_other_counterparty(sent, rows.targets[0]):
+        if not earlier and rows.holds_state and _list_elsewhere(sent, rows, rows.targets[0]):
             return Verdict(Mark.CANCEL, Fit.OTHER_COUNTERPARTY, details={"stated": rows.targets[0]})
         return _classify_absent(rows, is_sent=bool(earlier))
     is_part = rows.start == AMEND and rows.history[0].list_omitted_funds(current[0].figures)
@@ -250,14 +251,18 @@ def _find_similar(sent: SentTrades, rows: RowIdentity) -> list[SentTrade]:
     return _without_siblings(sent, rows, sent.search(own, is_similar))
 
 
-def _is_with_other_counterparty(sent: SentTrades, number: str) -> bool:
-    return any(_iter_elsewhere(sent, number))
+def _list_elsewhere(sent: SentTrades, rows: RowIdentity, number: str) -> list[SentTrade]:
+    """List the trades that are in force under a number with other counterparties.
 
-
-def _iter_elsewhere(sent: SentTrades, number: str) -> Iterator[TradeFigures]:
-    """Yield the trades that are in force under a number with other counterparties."""
-    found = (one.find_current(number) for one, _ in sent.iter_other_counterparties(number))
-    return (one.figures for one in found if one)
+    A number may have recurred with only one of them, so the same day's trade may have a date in its name.
+    """
+    stem, day = remove_date(number), rows.figures.trade_date
+    return [
+        trade
+        for name in dict.fromkeys((number, stem, add_date(stem, day)) if day else (number,))
+        for other, _ in sent.iter_other_counterparties(name)
+        if (trade := other.find_current(name)) and (name == number or trade.figures.trade_date == day)
+    ]
 
 
 def _classify_absent(rows: RowIdentity, *, is_sent: bool) -> Verdict:
@@ -296,14 +301,23 @@ def _classify_first_booking(sent: SentTrades, rows: RowIdentity, reference: str)
     if rows.start != NEW and not is_own_state:
         return Verdict(Mark.AMEND, Fit.UNSENT)
     # If the firm has changed a trade's counterparty, booking it as new would leave both trades in force.
-    may_be_change = rows.is_restated or rows.start == AMEND
-    if rows.is_numbered and may_be_change and _is_with_other_counterparty(sent, reference):
+    elsewhere = _list_elsewhere(sent, rows, reference) if rows.is_numbered else []
+    if elsewhere and (rows.is_restated or rows.start == AMEND):
         mark = Mark.STATE if rows.is_restated else Mark.AMEND
         return Verdict(mark, Fit.OTHER_COUNTERPARTY, details={"stated": reference})
     # A firm may number trades for each counterparty, but then two with one number have other funds or terms.
-    if rows.is_numbered and any(map(rows.figures.has_shares_of, _iter_elsewhere(sent, reference))):
-        return Verdict(Mark.NEW, Fit.OTHER_COUNTERPARTY, details={"stated": reference})
-    return _classify_new(sent, rows)
+    if moved := [one for one in elsewhere if rows.figures.may_be_moved(one.figures, sent.own.role)]:
+        return Verdict(Mark.NEW, Fit.OTHER_COUNTERPARTY, moved[:1])
+    verdict, own = _classify_new(sent, rows), rows.figures
+    dropped = [
+        one for one in elsewhere if one.figures.trade_date == own.trade_date and sent.has_left_file(one)
+    ]
+    similar = dropped or [one for one in elsewhere if one.figures.isin == own.isin]
+    return (
+        Verdict(Mark.NEW, Fit.NUMBER_ELSEWHERE, similar[:1])
+        if similar and verdict.fit is Fit.UNSENT
+        else verdict
+    )
 
 
 def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
@@ -319,7 +333,9 @@ def _classify_new(sent: SentTrades, rows: RowIdentity) -> Verdict:
     if changed := _find_changed_in_place(sent, rows):
         return Verdict(Mark.NEW, Fit.OVERLAPS, changed)
     if not (found := _without_siblings(sent, rows, found)):
-        return Verdict(Mark.NEW, Fit.UNSENT)
+        dropped = [] if rows.is_numbered else sent.list_dropped(own)
+        closest = sorted(dropped, key=lambda one: one.figures.quantity != own.quantity)[:1]
+        return Verdict(Mark.NEW, Fit.LEFT_FILE if closest else Fit.UNSENT, closest)
     repeated = [one for one in found if any(each.may_repeat(one.figures) for each in versions)]
     return Verdict(Mark.NEW, Fit.OVERLAPS if repeated else Fit.RESEMBLES, repeated or found)
 

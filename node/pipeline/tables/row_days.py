@@ -1,4 +1,4 @@
-"""Tells apart the trades of several days that have one number or allocation ID in a link's file.
+"""Tells apart the trades of several days that have one number or allocation ID in a file.
 
 Each day's rows then come as if in a file of their own, and the register of references finds their trade.
 Rows stay together if they differ only in the trade date, which may be a correction, a typo or the day of

@@ -17,11 +17,14 @@ from node.consortium.network.network_file import Institution
 from node.pipeline.history.by_reference import find_pending_submissions
 from node.pipeline.history.drafts import find_draft, has_drafts, list_drafts
 from node.pipeline.history.message_state import find_senders
-from node.pipeline.history.own_references import find_accepted
+from node.pipeline.history.own_references import find_accepted, is_generated
+from node.pipeline.history.pending_submissions import UNNUMBERED
 from node.pipeline.history.references import resolve_sent
 from node.pipeline.history.sides import (
+    find_own_sides,
     find_sides_of_day,
     find_sides_of_quantity,
+    find_sides_of_security,
     list_messages_in_force,
     list_superseded,
 )
@@ -52,8 +55,11 @@ class SentTrade:
 class SentTrades:
     """A firm's trades with one counterparty, as they will stand once its own requests are granted.
 
-    find_pending: gives at least those submissions in the outbox that may repeat some figures.
+    find_pending: gives at least those submissions in the outbox that some figures may repeat or correct.
+    is_upload: a person decides, so a mere resemblance is worth a question, and one of two equal trades can
+    be offered for cancellation. A link would have to reject both. See also `find_versions`.
     cancelled: counterparty and reference of the trades that an upload is about to cancel.
+    repeated: those of the trades in force that an upload states again.
     """
 
     def __init__(
@@ -66,7 +72,7 @@ class SentTrades:
         is_upload: bool,
     ) -> None:
         self.connection, self.own, self.is_upload = connection, own, is_upload
-        self.cancelled = set[tuple[str, str]]()
+        self.cancelled, self.repeated = set[tuple[str, str]](), set[tuple[str, str]]()
         self.counterparty, self._find_pending = counterparty, find_pending
         self._versions, self._positions = dict[str, SentVersions](), dict[object, list[SentTrade]]()
 
@@ -212,6 +218,35 @@ class SentTrades:
             if one and not figures.has_other_ids(one.figures) and one.figures.quantity == figures.quantity
         ]
 
+    def list_dropped(self, figures: TradeFigures) -> list[SentTrade]:
+        """List the unnumbered trades that have left an upload's file, and that figures may correct."""
+        if not self.repeated or figures.trade_date is None or figures.quantity is None:
+            return []
+        size = (figures.side, figures.quantity)
+        searches = {  # each reads the store only when it is iterated
+            figures.isin: find_sides_of_security(self.connection, *self._locate(figures, figures.trade_date)),
+            size: find_own_sides(self.connection, self.own.lei, self.own.role, *size),
+        }
+        for key, sides in searches.items():
+            if key not in self._positions:
+                stored = (self._list_in_force(one) for one in sides if one.role is self.own.role)
+                self._positions[key] = self._list_unnumbered((*stored, *self._find_pending(figures)))
+        return [
+            one
+            for one in (*self._positions[figures.isin], *self._positions[size])
+            if self.has_left_file(one)
+            and figures.may_correct(one.figures, is_moved=one.summary.counterparty != self.counterparty)
+        ]
+
+    def has_left_file(self, trade: SentTrade) -> bool:
+        """Tell whether an upload omits a trade, although it repeats others."""
+        return bool(self.repeated) and (trade.summary.counterparty, trade.reference) not in self.repeated
+
+    def _list_unnumbered(self, sent: Iterable[Messages]) -> list[SentTrade]:
+        trades = filter(None, map(self.read, sent))
+        own = (one for one in trades if UNNUMBERED.fullmatch(one.reference) or is_generated(one.reference))
+        return list(filter(None, map(self.follow, own)))
+
     def _locate(self, figures: TradeFigures, day: date) -> tuple[tuple[str, str], Terms]:
         """Return broker and investor, and the terms by which the matching indexes some figures' trades."""
         lei, other = self.own.lei, self.counterparty
@@ -260,7 +295,9 @@ class SentTrades:
         parties = {party.lei: first for first, *_ in sent for party in (first.broker, first.investor)}
         for lei, like in parties.items():
             if lei and lei not in (self.own.lei, self.counterparty):
-                yield SentTrades(self.connection, self.own, lei, self._find_pending, is_upload=False), like
+                other = SentTrades(self.connection, self.own, lei, self._find_pending, is_upload=False)
+                other.cancelled = self.cancelled
+                yield other, like
 
     def read(self, messages: Messages) -> SentTrade | None:
         """Return the trade that messages state, if any."""

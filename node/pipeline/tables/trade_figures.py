@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
+from canonical.message import Role
 from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.layout import Layout
@@ -162,11 +163,26 @@ class TradeFigures(BaseModel, frozen=True):
             for code, share in self.funds.items()
         )
 
-    def has_shares_of(self, other: Self) -> bool:
-        """Tell whether two trades have the same quantities in the same position, and no different orders."""
+    def may_be_moved(self, other: Self, role: Role) -> bool:
+        """Tell whether this may be a firm's other trade, with the counterparty corrected.
+
+        A manager's funds stay the same. A broker's are its client's, and change with the client.
+        """
         own, theirs = ({code: one.quantity for code, one in each.funds.items()} for each in (self, other))
-        is_equal = (self.position, self.quantity, own) == (other.position, other.quantity, theirs)
-        return is_equal and _agree(self.order, other.order)
+        is_equal = (self.position, self.quantity) == (other.position, other.quantity)
+        return is_equal and _agree(self.order, other.order) and (role is Role.BROKER or own == theirs)
+
+    def may_correct(self, other: Self, *, is_moved: bool) -> bool:
+        """Tell whether this may be another trade, corrected. is_moved: that has another counterparty.
+
+        With another counterparty, security or trade date, only equal side, quantity and price suggest it.
+        """
+        if self.has_other_ids(other):
+            return False
+        if is_moved or (self.isin, self.trade_date) != (other.isin, other.trade_date):
+            return (self.side, self.quantity, self.price) == (other.side, other.quantity, other.price)
+        shares_fund = not self.funds or not self.funds.keys().isdisjoint(other.funds)
+        return self.quantity == other.quantity or (shares_fund and self.side == other.side)
 
     def has_other_ids(self, other: Self) -> bool:
         """Tell whether order or allocation IDs show that another trade is not this one."""

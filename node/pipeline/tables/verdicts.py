@@ -37,6 +37,8 @@ class Fit(Enum):
     TWO_ROWS = "it has no key, and could mean two rows"
     OTHER_TRADE = "it changes the security, side or trade date of its key"
     OTHER_COUNTERPARTY = "its key is in force only with another counterparty"
+    NUMBER_ELSEWHERE = "another counterparty's trade with its number has its security, or has left the upload"
+    LEFT_FILE = "it has no key, and an upload that repeats other trades has dropped a similar one"
     OMITS_FUND = "it omits a fund of a trade that changes as a whole"
     OTHER_HISTORY = "the file's history of a whole trade lacks the version in force"
     UNORDERED = "the file cancels the trade, and books it again unchanged"
@@ -63,6 +65,7 @@ class Relation(Enum):
     SUPERSEDED = auto()
     REVIVES = auto()
     DIFFERS = auto()
+    MOVES = auto()
     OTHER_VERSION = auto()
     MENTIONS = auto()
     ALLOCATED = auto()
@@ -104,8 +107,12 @@ DECISIONS: Final[dict[tuple[Mark | None, Fit], Decision]] = {
             "Many systems correct a trade by cancelling it and booking it again."),
         (Mark.NEW,    Fit.GROWN,          Relation.CORRECTS,      "",
             "An earlier file may have ended after any fund's row."),
-        (Mark.NEW,    Fit.OTHER_COUNTERPARTY, Relation.INVALID,   "change_of_counterparty",
-            "With the same security, day, funds and quantities it has moved, and would settle with both."),
+        (Mark.NEW,    Fit.OTHER_COUNTERPARTY, Relation.MOVES,     "change_of_counterparty",
+            "With the same security, side, day and quantities it has moved, and would settle with both."),
+        (Mark.NEW,    Fit.NUMBER_ELSEWHERE, Relation.RESEMBLES,   "",
+            "A firm may number its trades for each counterparty."),
+        (Mark.NEW,    Fit.LEFT_FILE,      Relation.OVERLAPS,      "maybe_repeated",
+            "The row may be that trade with another counterparty, security, side, date or figures."),
 
         (Mark.STATE,  Fit.UNSENT,         Relation.NEW,           "",
             "The first statement of a row books it."),

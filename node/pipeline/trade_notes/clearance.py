@@ -22,7 +22,7 @@ from canonical.encoding import canonical_bytes
 from canonical.identifiers import Lei
 from canonical.journal.entry import OrderTotal
 from canonical.message import Role
-from canonical.release.finding import CLOSED_DAY, LATE_RELEASE
+from canonical.release.finding import CLOSED_DAY, CONFLICT, LATE_RELEASE
 from canonical.result import Result, TradeStatus
 from canonical.settlement.disclosed_ssis import DisclosedSsi
 from canonical.settlement.instruction import SettlementInstruction
@@ -48,8 +48,9 @@ class Clearance(Canonical):
     digest of details, the cause of a late release, or the marks of conflicts.
     position: of the trade's last result; a later one ends the question, not the answer.
     earlier, earlier_position: the same of the trade that it may duplicate. upto: the answer sets the trade
-    apart from all revisions agreed up to this position. kept: the firm's instruction for the earlier trade
-    that its custodian has not cancelled; the question ends with it.
+    apart from all revisions agreed up to this position; beside marks, the revision that overrules them.
+    kept: the firm's instruction for the earlier trade that its custodian has not cancelled; the question
+    ends with it.
     ssis: only in a request for SSIs and its answers.
     total: only in the note of a working order's report.
     """
@@ -163,6 +164,14 @@ def list_answers(connection: sqlite3.Connection, trade: str, lei: str, question:
     query = "SELECT note FROM clearance WHERE trade = ? AND addressee = ? AND is_answer ORDER BY position"
     notes = (CLEARANCE.validate_json(text) for (text,) in fetch_all(connection, query, plain_id(trade), lei))
     return [one for one in notes if one.question == question]
+
+
+def list_overrulings(connection: sqlite3.Connection, since: datetime.date) -> list[Clearance]:
+    """List the answers that confirm agreed figures despite conflicts. since: the first day due."""
+    query = """SELECT note FROM clearance
+        WHERE due >= ? AND is_answer AND upto > 0 AND note ->> 'question' = ? ORDER BY +position"""
+    rows = fetch_all(connection, query, since.isoformat(), CONFLICT)
+    return [CLEARANCE.validate_json(text) for (text,) in rows]
 
 
 class RecordedSsi(NamedTuple):

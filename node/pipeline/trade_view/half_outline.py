@@ -8,11 +8,12 @@ from datetime import date
 
 from pydantic import TypeAdapter
 
-from canonical.contracts.facade import Values, half_key, without_internals
+from canonical.contracts.facade import HEAD_STATEMENTS, Values, half_key, without_internals
 from canonical.message import Kind, Role
 from canonical.trade import BondTerms, Side
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.history.sides import load_side
 
 _RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
 
@@ -75,6 +76,12 @@ class HalfOutline:
     mentions: tuple[str, ...] = ()
     words: tuple[_Response, ...] = ()
 
+    def count_funds(self) -> int:
+        """Count the funds. A side may state each in a message of its own, and in two kinds of message."""
+        kinds = {one.source.kind for one in self.statements}
+        counts = (sum(one.funds for one in self.statements if one.source.kind is kind) for kind in kinds)
+        return max(counts, default=0)
+
     @property
     def rejected_by(self) -> Role | None:
         """The counterparty, if it has sent no side of its own and rejects the block or all allocations."""
@@ -105,7 +112,17 @@ def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[st
     """Return the halves with these ids that the matching state still holds."""
     statement = declare(_RECORDS, "state", texts=1)
     rows = fetch_all(connection, statement, json.dumps([half_key(name) for name in names]))
-    return {half.id: half for half in (_parse(text) for (text,) in rows)}
+    return {half.id: _add_funds(connection, half) for half in (_parse(text) for (text,) in rows)}
+
+
+def _add_funds(connection: sqlite3.Connection, half: HalfOutline) -> HalfOutline:
+    """Return a large open half with the funds that have their own records."""
+    whole = (
+        load_side(connection, half.id)
+        if len(half.statements) == HEAD_STATEMENTS and not half.agreed
+        else None
+    )
+    return _parse(whole.model_dump_json(exclude_none=True)) if whole is not None else half
 
 
 def read_pair(connection: sqlite3.Connection, name: str) -> tuple[HalfOutline, ...]:

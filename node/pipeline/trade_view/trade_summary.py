@@ -24,6 +24,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.cancelled_trades import PastStatement, list_last_statements, name_joined_messages
 from node.pipeline.history.own_references import find_booked_references
+from node.pipeline.history.sides import open_state
 from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
 from node.pipeline.trade_view.half_outline import HalfOutline, read_pair
 
@@ -132,9 +133,7 @@ def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
 
 def read_own_state(connection: sqlite3.Connection, name: str) -> OwnState | None:
     """Return a trade's state as this node has matched it; None if it has no result, or is cancelled."""
-    query = "SELECT value FROM state WHERE key = ?"
-    for (text,) in fetch_all(connection, declare(query, "state", text=1), trade_key(name)):
-        trade = Trade.model_validate_json(text)
+    if isinstance(trade := open_state(connection)(trade_key(name)), Trade):
         progress = TradeProgress(trade.status, None, trade.matched, len(trade.funds))
         return OwnState(progress, trade.block, frozenset(key.partition("/")[0] for key in trade.funds))
     return None
@@ -163,7 +162,7 @@ def _summarize_all(
         if finality == UNKNOWN and not first.agreed:
             now = now._replace(status=TradeStatus.UNKNOWN)
         if not now.funds_total and contract and contract.partition(":")[0] not in WITHOUT_SETTLEMENT_DETAILS:
-            now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
+            now = now._replace(funds_total=first.count_funds())
         sources = [one.source for half in halves for one in half.statements]
         authored = [(one.author, one.reference, one.raw) for one in sources]
         summary = _summarize(connection, first, now, authored, first.block)

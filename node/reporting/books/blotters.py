@@ -1,8 +1,9 @@
 """Read a file into a blotter: its rows, what it speaks for, and what could not be read."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime
 from typing import Final
 
 from pydantic import BaseModel
@@ -90,12 +91,28 @@ class Blotter(BaseModel):
         """Return whether later blotters speak for all that it does. Its sender replaces an unread file."""
         if not self.summary.days:
             return any(one.summary.source == self.summary.source for one in later)
-        wider = (
+        wider = [
             one
             for one in later
             if _includes(one.funds, self.funds) and _includes(one.counterparties, self.counterparties)
-        )
-        return {day for one in wider for day in one.summary.days} >= set(self.summary.days)
+        ]
+        left = {*self.summary.days} - {day for one in wider for day in one.summary.days}
+        return not left or any(self._is_redated_by(one, left) for one in wider)
+
+    def _is_redated_by(self, later: "Blotter", days: set[date]) -> bool:
+        """Return whether these days were mistyped: a later blotter has moved all their rows to other days.
+
+        Only days of both files count. A trade that recurs on the next day corrects nothing.
+        """
+        shared = {*self.summary.days, *self.summary.partial_days} & {*later.summary.days}
+        if not shared or not days <= {one.block.trade_date for one in self.rows}:
+            return False
+        return self._count_rows(days) <= later._count_rows(shared) - self._count_rows(shared)
+
+    def _count_rows(self, days: set[date]) -> Counter[Hashable]:
+        """Count the rows of some days by what identifies them without their date."""
+        rows = (one for one in self.rows if one.block.trade_date in days)
+        return Counter((one.block[1:], one.fund, one.reference or (one.quantity, one.price)) for one in rows)
 
     def save(self, folder: BlotterFolder) -> None:
         """Put the blotter into force."""

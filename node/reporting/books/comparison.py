@@ -1,7 +1,8 @@
 """Compare a firm's booked rows of one block with its trades. Pure.
 
-Equal rows and trades are paired off first. The rest is added up for each fund, because books and trades need
-share no key: a firm may book by fill, or under numbers of its own.
+Rows with a trade's number are compared with that trade alone, so that no other trade's error can cancel
+theirs. Of the other rows, those that equal a trade are paired off. The rest is added up for each fund,
+because books and trades need share no key: a firm may book by fill, or under numbers of its own.
 """
 
 from collections import defaultdict
@@ -18,7 +19,7 @@ from node.reporting.books.figures import (
     sum_gross,
     sum_quantities,
 )
-from node.reporting.books.pairing import UnpairedLines, group_by_trade, pair_by_number, pair_off
+from node.reporting.books.pairing import UnpairedLines, group_by_trade, pair_off
 from node.reporting.breaks.book_models import BookDifferenceKind as Kind
 from node.reporting.breaks.book_models import TradeLineState as State
 
@@ -39,16 +40,29 @@ def compare_block(
 
     is_complete: every row was read. Otherwise an unread row may hold what the books seem to lack.
     """
-    if all(one.fund for one in rows):
-        found = _compare_funds(rows, lines)
-    else:
-        found = _compare_remainder("", rows, lines, _pair_off(rows, lines))
+    compare = _compare_funds if all(one.fund for one in rows) else _compare_whole
+    found = (one for part in _split_by_number(rows, lines) for one in compare(*part))
     return [one for one in found if is_complete or sum_quantities(one.rows) >= _sum_lines(one.lines)]
+
+
+def _split_by_number(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[UnpairedLines]:
+    """Return the rows and lines of each number that both sides have, and then all others."""
+    numbers = {one.reference for one in rows} & {one.row.reference for one in lines} - {""}
+    parts = {number: UnpairedLines([], []) for number in (*sorted(numbers), "")}
+    for row in rows:
+        parts.get(row.reference, parts[""]).rows.append(row)
+    for line in lines:
+        parts.get(line.row.reference, parts[""]).lines.append(line)
+    return list(parts.values())
+
+
+def _compare_whole(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[FundMismatch]:
+    return _compare_remainder("", rows, lines, _pair_off(rows, lines))
 
 
 def _compare_funds(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> list[FundMismatch]:
     """Compare each fund. An open trade that is not allocated yet may equal the rows of any funds."""
-    rows, unallocated = pair_by_number(rows, [one for one in lines if not one.row.fund])
+    unallocated = [one for one in lines if not one.row.fund]
     booked, traded = _group_by_fund(rows), defaultdict[str, list[TradedShare]](list)
     for line in (one for one in lines if one.row.fund):
         traded[line.row.fund].append(line)
@@ -104,10 +118,6 @@ def _compare_sums(fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShar
     nearest = _select_nearest(rows, lines)
     if (figure := compare_figures(rows, nearest)) is None:
         return []
-    # Rows with a trade's reference are about that trade, so the other trades are judged without them.
-    numbered = {one.reference for one in rows} & {one.row.reference for one in lines} - {""}
-    if numbered and len(group_by_trade(lines)) > 1:
-        return _compare_by_number(fund, rows, lines, numbered)
     # The books are short by exactly one trade, in quantity and in value: that trade is not booked.
     surplus, gross = _measure_surplus(rows, nearest)
     if missing := _find_trade(nearest, -surplus, -gross):
@@ -146,20 +156,6 @@ def _select_nearest(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> li
         ([*expected, *one] for one in choices),
         key=lambda one: (abs(sum_quantities(rows) - _sum_lines(one)), bool(compare_figures(rows, one))),
     )
-
-
-def _compare_by_number(
-    fund: str, rows: Sequence[BookRow], lines: Sequence[TradedShare], numbered: set[str]
-) -> list[FundMismatch]:
-    """Compare the rows and trades of each of these references by themselves, and then all others."""
-    booked, traded = defaultdict[str, list[BookRow]](list), defaultdict[str, list[TradedShare]](list)
-    for row in rows:
-        booked[row.reference if row.reference in numbered else ""].append(row)
-    for line in lines:
-        traded[line.row.reference if line.row.reference in numbered else ""].append(line)
-    figures = {one: compare_figures(booked[one], traded[one]) for one in sorted(numbered)}
-    found = [FundMismatch(fund, figure, booked[at], traded[at]) for at, figure in figures.items() if figure]
-    return [*found, *_compare_sums(fund, booked[""], traded[""])]
 
 
 def _measure_surplus(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> tuple[Decimal, Decimal]:

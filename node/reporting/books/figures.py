@@ -3,8 +3,10 @@
 Quantities must be equal. An amount may differ by two minor units for each row, because each fill is rounded
 by itself, plus the tolerance within which the two firms have agreed to match.
 
-Without a net amount, the average price and each stated charge are compared. The price may be rounded to two
-or more decimals, by less than 0.005 %.
+Rows must also add up to their net amount, so their average price and each stated part are compared too. The
+price may be rounded at its last digit, and charges may stand under other headings. Without a net amount
+nothing shows that this moves no money. Each charge must then be equal, and the price may be rounded only to
+two or more decimals, by less than 0.005 %.
 """
 
 from collections import defaultdict
@@ -22,7 +24,7 @@ from node.reporting.breaks.book_models import TradeLineState
 
 PRICE_ROUNDING_MAX: Final = Decimal("0.00005")  # of the price
 _PRICE_DECIMALS_MIN: Final = 2
-_PARTS_OF_NET: Final = ("gross", "commission", "consumption_tax", "fees", "accrued")
+_CHARGES: Final = ("commission", "consumption_tax", "fees")
 _ZERO: Final = Decimal(0)
 
 
@@ -90,7 +92,7 @@ def _add_up_by(field: str, rows: Sequence[BookRow]) -> dict[str | date, Decimal]
 def _compare_money(
     rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal
 ) -> Iterator[FigureMismatch]:
-    """Compare the net amount, which is what settles. Without it, compare the price and each stated part.
+    """Compare the net amount, which is what settles. Then compare the price and each stated part.
 
     An open trade may have no amounts yet. A cell that is empty in only some of the rows counts as zero, so
     that it cannot hide the others.
@@ -99,17 +101,36 @@ def _compare_money(
         booked, traded = ([one for one in side if one.currency == currency] for side in (rows, ours))
         rounding = Decimal(ROUNDING_UNITS * max(len(booked), len(traded)))
         allowed = rounding.scaleb(-MINOR_UNITS.get(currency, 0)) + tolerance
-        has_net = any("net" in one.amounts for one in booked) and all("net" in one.amounts for one in traded)
-        if not has_net:
-            yield from _compare_prices(booked, traded, tolerance)
-        for name in (*(("net",) if has_net else _PARTS_OF_NET), "settlement_amount"):
-            if any(name in one.amounts for one in booked) and all(name in one.amounts for one in traded):
-                stated, agreed = _add_up(booked, name), _add_up(traded, name)
-                is_untaxed = not any("consumption_tax" in one.amounts for one in booked)
-                may_include_tax = name == "commission" or (name == "fees" and is_untaxed)
-                tax = _add_up(traded, "consumption_tax") if may_include_tax else _ZERO
-                if min(abs(stated - agreed), abs(stated - agreed - tax)) > allowed:
-                    yield FigureMismatch(Kind.AMOUNT, name, plain(stated), plain(agreed))
+        names = {name for one in booked for name in one.amounts}
+        names = {name for name in names if all(name in one.amounts for one in traded)}
+        has_net = "net" in names
+        if has_net:
+            yield from _compare_amount(booked, traded, "net", allowed)
+        yield from _compare_prices(booked, traded, tolerance, has_net=has_net)
+        if has_net and _has_equal_charges(booked, traded, names, allowed):
+            names -= {*_CHARGES}
+        for name in (one for one in ("gross", *_CHARGES, "accrued", "settlement_amount") if one in names):
+            yield from _compare_amount(booked, traded, name, allowed)
+
+
+def _compare_amount(
+    booked: Sequence[BookRow], traded: Sequence[BookRow], name: str, allowed: Decimal
+) -> Iterator[FigureMismatch]:
+    stated, agreed = _add_up(booked, name), _add_up(traded, name)
+    is_untaxed = not any("consumption_tax" in one.amounts for one in booked)
+    may_include_tax = name == "commission" or (name == "fees" and is_untaxed)
+    tax = _add_up(traded, "consumption_tax") if may_include_tax else _ZERO
+    if min(abs(stated - agreed), abs(stated - agreed - tax)) > allowed:
+        yield FigureMismatch(Kind.AMOUNT, name, plain(stated), plain(agreed))
+
+
+def _has_equal_charges(
+    booked: Sequence[BookRow], traded: Sequence[BookRow], names: set[str], allowed: Decimal
+) -> bool:
+    """Compare charges in their total. The rows may include or omit those that have no column."""
+    stated, most = (total(_add_up(side, name) for name in _CHARGES) for side in (booked, traded))
+    least = total(_add_up(traded, name) for name in _CHARGES if name in names)
+    return least - allowed <= stated <= most + allowed
 
 
 def _add_up(rows: Sequence[BookRow], name: str) -> Decimal:
@@ -117,16 +138,18 @@ def _add_up(rows: Sequence[BookRow], name: str) -> Decimal:
 
 
 def _compare_prices(
-    rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal
+    rows: Sequence[BookRow], ours: Sequence[BookRow], tolerance: Decimal, *, has_net: bool
 ) -> Iterator[FigureMismatch]:
     """Compare average prices. Either may be rounded, which changes it by less than its last digit."""
     quantity = total(one.quantity for one in rows)
     booked, traded = (total(one.quantity * one.price for one in side) / quantity for side in (rows, ours))
     decimals = min(max(len(plain(one.price).partition(".")[2]) for one in side) for side in (rows, ours))
-    rounding = min(Decimal(1).scaleb(-max(decimals, _PRICE_DECIMALS_MIN)), traded * PRICE_ROUNDING_MAX)
+    is_percent = all(one.is_quoted_in_percent for one in rows)
+    rounding = Decimal(1).scaleb(-max(decimals, _PRICE_DECIMALS_MIN if is_percent or not has_net else 0))
+    rounding = rounding if has_net else min(rounding, traded * PRICE_ROUNDING_MAX)
     gap = abs(booked - traded)
     if gap >= rounding and gap * quantity > tolerance:
-        if all(one.is_quoted_in_percent for one in rows):
+        if is_percent:
             booked, traded = booked * 100, traded * 100
         yield FigureMismatch(
             Kind.PRICE, "price", plain(Decimal(f"{booked:.8f}")), plain(Decimal(f"{traded:.8f}"))

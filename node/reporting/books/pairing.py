@@ -1,8 +1,8 @@
 """Pair off a blotter's rows and the trades that they equal, so that only what differs remains. Pure.
 
-Within one trade date, counterparty, side, security and fund, a trade is paired with the rows that have its
-reference, with one row, with the rows of one number or price, or with up to 100 consecutive fills. Without
-references, the later of two equal trades is left as the unbooked one.
+Within one trade date, counterparty, side, security and fund, a trade is paired with one row, with the rows of
+one number or price, or with up to 100 consecutive fills. The later of two equal trades is left as the
+unbooked one.
 """
 
 from bisect import bisect_left
@@ -44,7 +44,6 @@ class _Candidate(NamedTuple):
 
 def pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
     """Remove each trade that equals one row, or the rows of one number, of one price, or in one run."""
-    rows, lines = pair_by_number(rows, lines)
     left, trades = dict(enumerate(rows)), sorted(group_by_trade(lines), key=_rank)
     for group_key in (_get_own_key, _get_number, _get_price):
         for measure in (_sum_net, sum_gross):
@@ -52,19 +51,6 @@ def pair_off(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedL
     if len(trades) > 1 and compare_figures(list(left.values()), [line for trade in trades for line in trade]):
         trades = _pair_by_run(left, trades)
     return UnpairedLines(list(left.values()), [line for trade in trades for line in trade])
-
-
-def pair_by_number(rows: Sequence[BookRow], lines: Sequence[TradedShare]) -> UnpairedLines:
-    """Remove each trade that equals the rows with the firm's reference for it."""
-    left, unpaired = dict(enumerate(rows)), list[TradedShare]()
-    numbered = _group_rows(left, lambda _, row: row.reference) if lines else {}
-    for trade in sorted(group_by_trade(lines), key=_rank):
-        reference = trade[0].row.reference
-        if reference and _remove_if_equal(left, numbered.get(reference, []), trade):
-            del numbered[reference]
-        else:
-            unpaired += trade
-    return UnpairedLines(list(left.values()), unpaired)
 
 
 def group_by_trade(lines: Iterable[TradedShare]) -> list[list[TradedShare]]:

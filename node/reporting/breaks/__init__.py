@@ -6,6 +6,7 @@ Why a trade is open:
     reasons                               classifies why a trade is open, and who must act
     corrections, duplicates,              corrections sent as new trades, duplicates, and funds that a side
     rejected_funds                        has rejected
+    overruled_trades                      messages that stay open after their firm has confirmed other figures
     mismatch_cause, net_remainder,        a mismatch's cause, what it leaves unexplained, and departures from
     signed_tariff                         the tariff
     counterparty_timing, backlog, delays  waits for the counterparty, for unread messages, and after an

@@ -72,7 +72,8 @@ class BreakGroup:
     @property
     def corrects(self) -> str:
         """The first few references that these trades probably correct or repeat, as text."""
-        names = list(dict.fromkeys(name for trade in self.trades for name in trade.corrects or trade.repeats))
+        earlier = (one.overruled_by[:1] or one.corrects or one.repeats for one in self.trades)
+        names = list(dict.fromkeys(name for some in earlier for name in some))
         return ", ".join([*names[:_NAMED], *(["…"] if len(names) > _NAMED else [])])
 
     @property

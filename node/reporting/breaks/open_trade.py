@@ -121,6 +121,8 @@ class OpenTrade:
     refusal: RejectionSummary | None = None
     corrects: tuple[str, ...] = ()
     repeats: tuple[str, ...] = ()
+    overruled_by: tuple[str, ...] = ()  # references of the agreed trade that its firm has confirmed instead
+    reopened_by: Role | None = None  # the side at whose request it, or its near match, is open again
     is_confirmed_alone: bool = False  # only the broker has sent it, with figures that the investor can see
     is_crowded: bool = False  # see node.pipeline.trade_view.pairing.find_crowded
     in_process: frozenset[Role] = frozenset()  # the sides whose next message the node may have already

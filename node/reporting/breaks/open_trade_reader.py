@@ -14,7 +14,7 @@ from pydantic_core import from_json
 from canonical.amounts import plain
 from canonical.answer import AnswerStatus
 from canonical.message import Role
-from canonical.result import ChangeState, FundState, Result, Status, TradeStatus
+from canonical.result import ChangeState, FundState, Partner, Result, Status, TradeStatus
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import outcome_table, rejected_deliveries
@@ -26,7 +26,7 @@ from node.pipeline.history.trade_results import (
     gives_trade_state,
     iter_results,
 )
-from node.pipeline.trade_view.drafts import read_change_state
+from node.pipeline.trade_view.drafts import find_reopener, is_withdrawing_affirmations, read_change_state
 from node.pipeline.trade_view.pairing import find_crowded, find_near_match, find_near_matches
 from node.pipeline.trade_view.shares import read_coverage, read_quantity
 from node.reporting.breaks.causes import BreakFinder
@@ -35,6 +35,7 @@ from node.reporting.breaks.corrections import CorrectionFinder, find_own_correct
 from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import BreakViewer, MissingInput, OpenTrade, UnreleasedReason
+from node.reporting.breaks.overruled_trades import OverruledFinder
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.rejections import RejectionFinder
 from node.reporting.breaks.signed_tariff import check_tariff
@@ -79,6 +80,7 @@ class OpenTradeReader:
         self._rules_known = 0  # newly signed rules change who departs from the tariff
         self.rejections = RejectionFinder()
         self._repeats = DuplicateFinder()
+        self._overruled = OverruledFinder()
         self._corrections = CorrectionFinder()
         self.follows = ListMemo()
         self.silences = TimingTracker()
@@ -110,14 +112,17 @@ class OpenTradeReader:
         crowded = {name for group in equal for name in find_crowded(view.connection, group)}
         in_process = dict(_list_in_process(view, listed))
         undelivered = _find_undelivered(view, institution, listed)
-        changing = crowded.union(undelivered, in_process, held, partners, refused, corrected, repeats)
+        overruled = {name: one.references for name, one in self._overruled.of(view, listed).items()}
+        changing = crowded.union(
+            undelivered, in_process, held, partners, refused, corrected, repeats, overruled
+        )
         return [
             trade
             if (name := trade.id) not in changing
             else replace(
-                trade,
+                _with_partner(view, trade, partners.get(name)),
                 held=held.get(name),
-                partner=partners.get(name),
+                overruled_by=overruled.get(name, ()),
                 refusal=refused.get(name),
                 corrects=corrected.get(name, ()),
                 repeats=repeats.get(name, ()),
@@ -134,11 +139,13 @@ def read_open_trade(view: StoreReader, institution: str, listed: IndexedTrade, a
     (trade,) = OpenTradeReader().of(view, institution, [listed], at)
     if len(trade.spoke) > 1:
         return trade
-    return replace(
-        trade,
-        partner=find_near_match(view.connection, trade.id),
-        corrects=find_own_corrected(view, institution, listed),
-    )
+    trade = _with_partner(view, trade, find_near_match(view.connection, trade.id))
+    return replace(trade, corrects=find_own_corrected(view, institution, listed))
+
+
+def _with_partner(view: StoreReader, trade: OpenTrade, partner: Partner | None) -> OpenTrade:
+    reopener = trade.reopened_by or (find_reopener(view.connection, partner.trade) if partner else None)
+    return replace(trade, partner=partner, reopened_by=reopener)
 
 
 def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
@@ -211,6 +218,7 @@ def _with_results(view: StoreReader, trade: OpenTrade, listed: IndexedTrade) -> 
         contract=standing.contract if standing is not None else None,
         unaffirmed=standing.unaffirmed if standing is not None else None,
         change=_find_change(view, trade.id) if trade.status is TradeStatus.CHANGE_REQUESTED else None,
+        reopened_by=find_reopener(view.connection, trade.id),
         awaits=last.waiting.of if last.waiting is not None else None,
         lacks=lacks,
         over=over,
@@ -222,7 +230,7 @@ def _with_results(view: StoreReader, trade: OpenTrade, listed: IndexedTrade) -> 
 def _find_change(view: StoreReader, trade: str) -> ChangeState | None:
     """Find a trade's latest change request. Other results can follow it while it is pending."""
     if (state := read_change_state(view.connection, trade)) is not None:
-        return state
+        return replace(state, cancels=state.cancels or is_withdrawing_affirmations(view.connection, trade))
     headers = map(ResultHeader.model_validate_json, iter_results(view.connection, trade))
     return next((one.change for one in headers if one.change is not None), None)
 
@@ -339,7 +347,7 @@ def _group_equal_trades(listed: Iterable[IndexedTrade]) -> list[list[str]]:
     """Group the unpaired trades that both parties have sent with equal economics and price."""
     groups = defaultdict[Hashable, list[IndexedTrade]](list)
     for one in listed:
-        if len(one.spoke) == 1 and one.quantity is not None:
+        if one.status is TradeStatus.UNMATCHED and len(one.spoke) == 1 and one.quantity is not None:
             deal = one.side, one.isin or one.japan_code, one.trade_date
             groups[one.broker, one.investor, deal, one.quantity, one.price].append(one)
     return [[one.id for one in group] for group in groups.values() if len({one.spoke for one in group}) > 1]

@@ -233,6 +233,7 @@ class QueueItemBuilder:
             counterparty_lei=other,
             market=clock.name,
             settlement_date=trade.settlement_date,
+            isin=trade.isin or "",
         )
 
 

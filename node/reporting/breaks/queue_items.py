@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from canonical.guest_ids import is_guest_id
 from canonical.result import TradeStatus
+from node.pipeline.trade_view.own_terms import role_in
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.mismatch_cause import classify_fields
@@ -98,6 +99,8 @@ def build_break_item(
         fields |= {"waits_for": WaitsFor.THEM, "awaited": cause.whose}
     elif kind is QueueCause.REJECTED and details.refusal is not None:
         fields |= describe_rejection(details.refusal, files)
+        if role_in(trade, builder.institution) not in trade.spoke and details.refusal.reference:
+            fields["reference"] = details.refusal.reference
     elif kind is QueueCause.REFUSED:
         fields |= _describe_rejected_funds(trade, details)
     elif kind is QueueCause.UNSENT:

@@ -59,6 +59,7 @@ class QueuedTrade(OutputModel):
     counterparty_lei: Lei
     market: str
     settlement_date: date
+    isin: SkipJsonSchema[str] = Field(default="", exclude=True)  # for the page's search
 
 
 class RejectedTrade(OutputModel):
@@ -69,6 +70,7 @@ class RejectedTrade(OutputModel):
     quantity: str | None
     counterparty: str
     counterparty_lei: str
+    isin: SkipJsonSchema[str] = Field(default="", exclude=True)  # for the page's search
 
 
 class ComparedFund(OutputModel):

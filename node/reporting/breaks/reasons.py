@@ -1,7 +1,7 @@
 """Classify why one trade is open and which side must act, from its facts alone."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from canonical.diagnosis.cause import Aspect, Cause, Diagnosis
@@ -27,6 +27,8 @@ class Kind(StrEnum):
     NEARLY = "nearly"  # near match: the two sides' trades differ in one term
     TWICE = "twice"  # the viewer sent as new what is probably a correction
     AGREED = "agreed"  # the viewer sent as new an order that is already agreed
+    OVERRULED = "overruled"  # its own firm has confirmed an agreed trade's other figures
+    WITHDRAWN = "withdrawn"  # it was agreed, and its only affirmations are withdrawn by consent
     AMBIGUOUS = "ambiguous"  # it matches several of the counterparty's trades
     CROWDED = "crowded"  # it has too many equal trades for the matching to find its counterpart
     DIFFERS = "differs"  # the two sides' values differ
@@ -94,7 +96,7 @@ NOBODY: frozenset[Role] = frozenset()
 
 def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
-    reason = _classify_released(trade, reader)
+    reason = _follow_consent(_classify_released(trade, reader), trade.reopened_by)
     # No system can answer a message that it does not have. A request stays its recipient's task, because
     # the agreed figures can settle meanwhile, and staff can answer it on the trade's page.
     for role, text in trade.undelivered:
@@ -104,6 +106,17 @@ def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
     # A near match may be chance, while the true counterpart is still unread.
     awaited = reason.acts if reason.kind in (*UNSENT, Kind.NEARLY) else NOBODY
     return BreakReason(Kind.PROCESSING, NOBODY) if awaited & trade.in_process else reason
+
+
+def _follow_consent(reason: BreakReason, reopener: Role | None) -> BreakReason:
+    """Give a reopened trade to the side that has consented: the other has said what it wants."""
+    if reopener is None or reopener not in reason.acts:
+        return reason
+    consenter = frozenset({OTHER[reopener]})
+    if reason.kind is Kind.ONE_SIDED:
+        return BreakReason(Kind.WITHDRAWN, consenter, by=reopener)
+    is_shared = reason.kind in (Kind.DIFFERS, Kind.NEARLY) and reason.acts == BOTH
+    return replace(reason, acts=consenter) if is_shared else reason
 
 
 def _classify_released(trade: OpenTrade, reader: Role) -> BreakReason:
@@ -154,6 +167,8 @@ def _apply_tariff(reason: BreakReason, tariff: TariffCheck) -> BreakReason:
 
 def _alone(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify a trade without a counterpart."""
+    if trade.overruled_by:
+        return _of(Kind.OVERRULED, next(iter(trade.spoke)))
     if trade.is_crowded:
         return BreakReason(Kind.CROWDED, BOTH)
     if trade.partner is not None:

@@ -173,7 +173,7 @@ def _resolve_halves(connection: sqlite3.Connection, names: Sequence[str]) -> tup
 
 def _iter_corrections(state: NetworkState, lei: str) -> Iterator[_Correction]:
     """Yield a firm's revised rules, and each vote that has opened or closed a day of a calendar."""
-    for position, act, _ in state.agreed.list_revisions():
+    for position, act, *_ in state.agreed.list_revisions():
         if lei in (act.broker, act.investor):
             other = act.investor if lei == act.broker else act.broker
             yield _Correction(position, other, (act.from_trade_date, date.max, date.min))

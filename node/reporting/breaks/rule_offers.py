@@ -38,6 +38,7 @@ from node.reporting.breaks.cures import RULE_CAUSES, choose_step
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade
 from node.reporting.breaks.rounding import choose_holder, find_rounding
 from node.reporting.breaks.touch_causes import Touch, TouchCause
+from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
@@ -261,7 +262,7 @@ def draft_cure(
         if versions.on(day).model_dump(exclude=ignored) != cured.model_dump(exclude=ignored):
             break
         since = day
-    return draft.model_copy(update={"rules": cured, "from_trade_date": since})
+    return continue_terms(view, draft.model_copy(update={"rules": cured, "from_trade_date": since}), today)
 
 
 def draft_unchanged(view: StoreReader, sides: Sides, day: date, today: date) -> RulesDocument:

@@ -96,6 +96,7 @@ def _describe_trade(builder: QueueItemBuilder, outlines: Sequence[TradeOutline])
         quantity=plain(quantity) if quantity else None,
         counterparty=builder.view.name_of(lei) if lei else "",
         counterparty_lei=lei,
+        isin=isin,
     )
     amount = {"amount": plain(value), "currency": currency} if value else {}
     return {"rejected": trade, **amount} if isin or lei or value else {}

@@ -10,12 +10,13 @@ from canonical.encoding import canonical_bytes
 from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.mandates import StaffRecord
 from node.consortium.network_state.proposals import Proposal
-from node.consortium.network_state.rules_history import RulesUnavailableError, matches_agreement
+from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError, matches_agreement
 from node.core.rules.description import format_rate
-from node.core.rules.document import RulesDocument
+from node.core.rules.document import RulesDocument, take_terms
 from node.core.rules.lint import COMMISSION_RATE_MAX
 from node.core.rules.mandate import MandateBounds, MandateError
 from node.core.store.archive_table import count_entries
+from node.pipeline.publishing.capabilities import CONTINUING_TERMS, list_lacking
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -224,10 +225,33 @@ def is_misstated(view: StoreReader, proposal: RuleProposal) -> bool:
     return any(one.uses.find_excess(needed) for one in signed.values())
 
 
+def continue_terms(view: StoreReader, document: RulesDocument, today: datetime.date) -> RulesDocument:
+    """Let a draft's new terms reach the later signed versions, unless one of them has terms of its own."""
+    state = view.network_state
+    now = state.agreed.select(state.now, (document.broker, document.investor), today, LATEST)
+    kept = state.agreed.list_kept(document, today)
+    if not kept or take_terms(now, document.rules) == now or any(take_terms(one, now) != one for one in kept):
+        return document
+    continued = document.model_copy(update={"terms_continue": True})
+    return document if find_continuation_problem(view, continued) else continued
+
+
+def find_continuation_problem(view: StoreReader, document: RulesDocument) -> str | None:
+    """Return why a document's terms cannot pass to later versions yet; None if they can, or need not."""
+    sides = (document.broker, document.investor)
+    firms = (one for one in map(view.network_state.public.by_lei.get, sides) if one is not None)
+    providers = sorted({view.settings.sp, *(one.sp for firm in firms for one in firm.delegations)})
+    if document.terms_continue and (lacking := list_lacking(view.connection, CONTINUING_TERMS, providers)):
+        return f"terms_continue: {', '.join(lacking)} must first finalize the upgrade. Leave it out"
+    return None
+
+
 def load_replaced_rules(view: StoreReader, document: RulesDocument) -> RulesDocument | None:
     """Return a document with the rules that apply unless it is agreed; None if this node lacks them."""
     agreed, sides = view.network_state.agreed, (document.broker, document.investor)
     if agreed.missing(*sides):
         return None
     versions = agreed.on(view.network_state.now, *sides, count_entries(view.connection))
-    return document.model_copy(update={"rules": versions.on(document.from_trade_date)})
+    return document.model_copy(
+        update={"rules": versions.on(document.from_trade_date), "terms_continue": None}
+    )

@@ -109,6 +109,11 @@ class PlaintextSearch(ReportPart):
     found_at_party: int
     files: dict[str, tuple[str, ...]]
 
+    @property
+    def is_blind(self) -> bool:
+        """Whether the search finds none of its words where they are. A short day may give it none to seek."""
+        return bool(self.words) and not self.found_at_party
+
 
 class DemoDurations(ReportPart):
     """The seconds that the demo spent starting, playing the scenario and checking the results."""
@@ -159,7 +164,7 @@ def build_report(
     secrecy = tuple(_secrecy(demo))
     refused = tuple(_refusals(demo))
     return DemoReport(
-        as_expected=not deviations and all(not s.found and s.found_at_party for s in secrecy),
+        as_expected=not deviations and all(not one.found and not one.is_blind for one in secrecy),
         blocks=len(demo.scenario.blocks),
         trade_date=days[-1].traded,
         earlier_days=len(days) - 1,

@@ -230,7 +230,7 @@ def print_privacy_findings(searches: Iterable[PlaintextSearch], console: Console
             console.print(f"[red]Privacy:[/red] {escape(word)} is in {escape(file)}", soft_wrap=True)
         if (more := len(found) - DEVIATIONS_SHOWN_MAX) > 0:
             console.print(f"[red]Privacy:[/red] {more:,} more at {search.provider}; --json lists them all.")
-        if not search.found_at_party:
+        if search.is_blind:
             console.print(
                 f"[red]Privacy:[/red] the search found nothing even at {search.party}, which has them."
             )

@@ -10,6 +10,7 @@ from node.core.store import decrypted_table
 from node.core.store.archived_days import skip_if_unreadable
 from node.core.store.store import fetch_all
 from node.pipeline.clients.stored_upload import unpack_upload
+from node.pipeline.trade_notes.endings import ProposalEnd, read_ending
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
@@ -93,7 +94,10 @@ def _build_item(
     missing: Sequence[str],
 ) -> QueueItem:
     title = words("queue_upload_expired", days=DAYS_BACK)
-    if answer is not None:
+    ending = read_ending(answer) if answer is not None else None
+    if ending is not None and ending.kind is not ProposalEnd.REJECTED:
+        title = words(f"proposal_{ending.kind}", called=ending.called)
+    elif answer is not None:
         reason = words("break_reason" if answer.words else "break_no_reason", text=answer.words)
         title = words("queue_upload_turned_down", person=answer.full_name or answer.person, reason=reason)
     names, more = ", ".join(missing[:REFERENCES_MAX]), len(missing) - REFERENCES_MAX
@@ -107,6 +111,6 @@ def _build_item(
         title=title,
         note=words("file_missing", names=words("and_more", names=names, count=more) if more > 0 else names),
         step=words("advice_upload"),
-        assignee=proposal.full_name,
+        assignee=None if ending and ending.kind is ProposalEnd.AUTHOR_REMOVED else proposal.full_name,
         link="/send",
     )

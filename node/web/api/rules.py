@@ -8,7 +8,7 @@ from pydantic import BaseModel, ConfigDict
 from canonical.identifiers import Lei
 from canonical.rules import Rules
 from node.consortium.network_state.replay import load_network_state
-from node.consortium.network_state.rules_history import FIRST_VERSION, matches_agreement
+from node.consortium.network_state.rules_history import FIRST_VERSION
 from node.core.base.output_model import OutputModel
 from node.core.rules.description import describe_rules
 from node.core.rules.document import RulesDocument
@@ -68,11 +68,14 @@ def load_relationship_rules(
     if pair is None:
         return None
     versions = [_version(FIRST_VERSION, None, None, network_state.now.first_rules[pair])]
-    for position, act in network_state.agreed.versions(*pair):
+    agreed = network_state.agreed.versions(*pair)
+    for _, act in agreed:
         if (document := documents(act.document)) is not None:
             network_state.agreed.add_document(act.document, document)
-        rules = document.rules if matches_agreement(document, act) and document is not None else None
-        versions.append(_version(act.version, act.from_trade_date, position, rules))
+    for position, act in agreed:
+        versions.append(
+            _version(act.version, act.from_trade_date, position, network_state.agreed.find_rules(act))
+        )
     versions = [one for one in versions if one.version not in network_state.agreed.list_void(pair)]
     if (day := asked.trade_date) is not None:
         versions = [one for one in versions if one.version == network_state.agreed.find_version(pair, day)]

@@ -7,6 +7,7 @@ In the order of a request:
     child, server                                 the node's supervisor of the process, and the process
     site, views                                   build the routes from the declared views
     access, sign_in_view, guest_routes            guard every route; sign users in; limit guests
+    form_replies                                  act once on a double click; keep a result for Back
     multipart, day_fields                         parse forms and typed dates
     sources, change_watcher                       read the store and the index, and notice changes
     node_client, previews                         send users' requests to the node, and fetch previews
@@ -23,6 +24,7 @@ Today:
     today_view, queue_table                       the work queue, with its tabs and filters
     queue_columns, requested_changes              the columns Yours, Theirs and Difference
     affirm_view, approvals_view                   trades to affirm; proposals to approve
+    proposals_view                                a user's own proposals, and how each has ended
     bulk_view, item_actions_view                  act on, dismiss or assign many items
 
 One trade:

@@ -13,12 +13,14 @@ from adapters.links.http.streams import EVENT_STREAM, encode_event
 from adapters.messages import LANGUAGES
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.clients.permissions import Permission
+from node.web.page import guest_mail
+from node.web.page.form_replies import PRESS, FormReplies
 from node.web.page.multipart import parse_text_fields
 from node.web.page.renderer import HEADERS, render_page
 from node.web.page.views import Viewer
 from node.workflow.users.origins import Origin, list_origins
 from node.workflow.users.proxy import AuthProxy
-from node.workflow.users.sessions import SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.sessions import GUEST_COOKIE, SIGN_IN_PATH, PageSessions, Way
 from node.workflow.users.user import User
 
 FORM_BYTES_MAX = 64 * 1024
@@ -41,6 +43,7 @@ class PageAccess:
         self.proxy = AuthProxy(settings.proxy) if settings.proxy else None
         self._origins = {origin.host: origin for origin in reversed(list_origins(settings))}
         self._port = settings.port
+        self.replies = FormReplies()
 
     def act(
         self,
@@ -52,7 +55,7 @@ class PageAccess:
         *,
         fields_max: int = FORM_FIELDS_MAX,
     ) -> Route:
-        """Build a POST route that checks the user's right and the form's CSRF token.
+        """Build a POST route that checks the user's right and the form's CSRF token, and acts once a press.
 
         bodies: the accepted content types; include MULTIPART for file uploads.
         """
@@ -61,7 +64,11 @@ class PageAccess:
             reader, form = self.authorize(call, right), self.parse_form(call, fields_max)
             if form is None:
                 raise http_error(403, "this form has expired: reload the page and try again")
-            return await handler(call, reader, form)
+
+            async def handle() -> HttpResponse:
+                return await handler(call, reader, {name: form[name] for name in form if name != PRESS})
+
+            return await self.replies.answer_once(call, reader, right, form, handle)
 
         return Route("POST", path, answer, bytes_max, bodies=bodies)
 
@@ -86,6 +93,8 @@ class PageAccess:
             raise http_error(401, text, headers={"WWW-Authenticate": "Cookie"})
         if not cookie and headers.get("Sec-Fetch-Site") == "cross-site":
             raise HttpError(redirect_page(path, self.choose_language(headers, None)))
+        if cookie.startswith(GUEST_COOKIE):
+            raise HttpError(see_other(f"{guest_mail.PATH}?{guest_mail.ENDED}=1"))
         place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
         raise HttpError(see_other(place))
 

@@ -45,7 +45,7 @@ from node.workflow.trade_actions.available_actions import AvailableActions, find
 from node.workflow.trade_actions.bulk import find_own_trade
 from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.workflow.trade_actions.corrections import CorrectionForm
-from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
+from node.workflow.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
 from node.workflow.trade_actions.preview import TradeAmount, list_amounts, list_changes
 from node.workflow.trade_actions.rule_breaches import RuleBreaches, find_rule_breaches
 
@@ -159,15 +159,16 @@ def build_action_panel(
             is_under_way=found.is_under_way, compared=compared, conflicts=conflicts, revision=revision
         )
     own = build_figure_form(found.standing, typed)
-    pairings = [_content(one) for one in found.offers if one.act is Act.PAIR]
-    offers = (
-        one for one in found.offers if one.act is Act.PAIR or not pairings or _content(one) not in pairings
-    )
+    # Nobody is invited to take figures that one of the firms has just given up or refused.
+    declined = (*ACCEPTING, Act.PAIR) if found.standing.is_counterpartys_turn else ()
+    open_offers = [one for one in found.offers if one.act not in declined]
+    pairings = [_content(one) for one in open_offers if one.act is Act.PAIR]
+    offers = (one for one in open_offers if one.act is Act.PAIR or _content(one) not in pairings)
     return ActionPanel(
         tuple(describe_action(view, found.standing, one) for one in offers),
         own=own,
         typed_breaches=find_rule_breaches(view, found.standing, own.offer) if own.offer else None,
-        falls_short=found.falls_short and not pairings,
+        falls_short=found.falls_short and not pairings and not declined,
         seen=found.standing.position,
         drafts=tabulate_drafts(found.standing),
         keep_keys=tuple(

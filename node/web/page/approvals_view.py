@@ -9,6 +9,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.settlement.decisions import BY_BOOKS
+from node.pipeline.trade_notes.endings import ProposalEnd, read_ending
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.models import Words
@@ -89,7 +90,8 @@ def find_unsent_proposal(view: StoreReader, reader: Viewer, trade: str, seen: in
     for last in known[-1:]:
         ended = partial(UnsentProposal, last.full_name or last.person, view.market_time(last.at))
         if (last.did, last.position) == (UserActionKind.TURNED_DOWN, seen):
-            return ended("waits_no_more")
+            kind = read_ending(last).kind
+            return ended("waits_no_more" if kind is ProposalEnd.REJECTED else f"proposal_{kind}")
         if last.did is UserActionKind.PROPOSED and find_proposal(view, last.institution, last.id) is None:
             is_by_books = last.offer.endswith(BY_BOOKS) and last.position == seen
             return ended("waits_unproved" if is_by_books else "waits_expired")

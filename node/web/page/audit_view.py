@@ -20,6 +20,7 @@ from node.web.page.digits import Pieces, highlight_difference
 from node.web.page.export import PREPARE_SECONDS, table_response
 from node.web.page.fund_figures import field_label, format_figure
 from node.web.page.renderer import Translator, get_translator, in_language
+from node.web.page.rule_labels import label_rule
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.page.workbook import Cell
@@ -150,6 +151,8 @@ def _label(field: str, say: Translator) -> str:
         "person"
     ):
         return say(f"audit_{field}")
+    if field.startswith("rules."):
+        return label_rule(field, say)
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))
     if field.startswith(("funds_", "guests_")):
@@ -221,6 +224,7 @@ async def _batches(
 
 def _rows(number: int, entry: AuditEntry, say: Translator) -> Iterator[list[Cell]]:
     """Yield a row for each changed value, or one row. All rows of an entry have its number."""
+    ended = "rejected" if entry.outcome == "rejected" else "ended"
     head: list[Cell] = [
         number,
         *_step_cells(entry.by),
@@ -228,7 +232,7 @@ def _rows(number: int, entry: AuditEntry, say: Translator) -> Iterator[list[Cell
         say(f"audit_channel_{entry.channel}") if entry.channel else "",
         say(f"audit_outcome_{entry.outcome}"),
         *_step_cells(entry.approved or entry.rejected),
-        say("audit_approved") if entry.approved else say("audit_rejected") if entry.rejected else "",
+        say("audit_approved") if entry.approved else say(f"audit_{ended}") if entry.rejected else "",
     ]
     tail: list[Cell] = [" ".join(entry.counterparty_references), entry.counterparty, entry.trade, entry.file]
     own = "" if entry.action == "upload" else " ".join(entry.references)

@@ -301,12 +301,12 @@ async def export_cash(
 ) -> HttpResponse:
     """Export each fund's cash on a settlement date, for the page and the API."""
     header = get_translator(language).texts["cash_columns"].split("|")
-    return await csv_response("cash", header, _rows(sources, rights, day))
-
-
-async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> AsyncIterator[Rows]:
     await wait_for_full_index(sources)
     page = await sources.ask(partial(build_cash_page, rights, day, sources.now()))
+    return await csv_response(f"cash-{page.day}", header, _rows(page))
+
+
+async def _rows(page: CashPage) -> AsyncIterator[Rows]:
     for one in page.shown:
         yield [_row(one, fund) for fund in one.funds]
 
@@ -323,8 +323,9 @@ def _row(of: DayCash, fund: FundCash) -> list[object]:
     amounts = ("" if unknown and not amount else f"{amount:f}" for amount, unknown in sums)
     counts = (whole.trades, still.trades, whole.unstated)
     carried_out = (fund.instructed.pays, fund.settled.pays, fund.instructed.receives, fund.settled.receives)
+    adjustment = fund.amounts["cash_left_out"]
     cells = (of.day.isoformat(), text(fund.account), text(fund.investor), of.currency)
     carried_cells = (
-        "" if of.is_held else f"{amount:f}" for amount in carried_out
+        "" if of.is_held else f"{amount:f}" for amount in (*carried_out, adjustment)
     )  # a third party may not know
     return [*cells, *amounts, *counts, *carried_cells]

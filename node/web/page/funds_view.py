@@ -17,7 +17,7 @@ from node.pipeline.funds.checks import check_change, find_obstacle, read_current
 from node.pipeline.funds.custodians import select_holders
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import format_code
-from node.pipeline.ssis.ssi import find_change
+from node.pipeline.ssis.ssi import find_change, find_ssis
 from node.pipeline.ssis.ssi_input import CHAIN
 from node.pipeline.terms.code_lookup import try_validate
 from node.reporting.inspection.store_reader import StoreReader
@@ -185,7 +185,8 @@ async def _propose(
 
 def _review(view: StoreReader, reader: Viewer, form: Form) -> FundRequest | ViewResult:
     """Return a request that is ready; else the form with its errors, or with a change's effect to confirm."""
-    request, firm = parse_form(form), reader.rights.institution
+    firm = reader.rights.institution
+    request = parse_form(form, find_ssis(view.connection, firm, form.get("code", "").strip()))
     if not isinstance(request, FundRequest):
         errors = {name: render(reader.language, code) for name, code in request.items()}
         return _show_form(view, reader, form, errors=errors)
@@ -202,6 +203,7 @@ def _review(view: StoreReader, reader: Viewer, form: Form) -> FundRequest | View
 
 async def _answer(node: ActionClient, _call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
     what = {"change": form.get("change", ""), "approves": form.get("approves") == "Y"}
+    what["words"] = form.get("words", "")
     status, _ = await node.ask(reader.person.name, "answer details", what | read_previewed(form))
     if status is ActionStatus.CHANGED and form.get(PREVIEWED):
         return see_other(f"{PATH}/change?{urlencode({'id': what['change'], 'told': status})}")

@@ -36,6 +36,7 @@ from node.workflow.users.roster import SIGN_INS
 from node.workflow.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 
 PATH: Final = "/guest"
+ENDED: Final = "ended"  # the parameter with which a guest arrives whose session has ended
 SPONSOR, NOTICE = "from", "notice"  # the parameters of mailed links
 LINKS: Final = 3  # for one mail address at once, and then one as each expires
 REQUESTS, REQUEST_SECONDS = 10, 60.0  # from one IP address at once, and the time until a further one

@@ -11,6 +11,7 @@ from typing import Final
 
 from adapters.links.http.call import Handler, HttpRequest, HttpResponse, Route, http_error
 from node.web.api.guests import ACTING_PATH
+from node.web.page import form_replies
 from node.web.page.renderer import HTML
 from node.workflow.users.guest_users import build_sponsor_login, is_at_guest
 from node.workflow.users.roster import Roster
@@ -33,13 +34,13 @@ _SEND: Final = (
     "/rejected/{name}",
 )
 _LAYOUTS: Final = ("/layouts", "/layouts/{name}/reset")
-_BULK: Final = ("/affirm", "/bulk", "/bulk/send")
+_BULK: Final = ("/affirm", "/bulk", "/bulk/send", form_replies.PATH)
 _TODAY: Final = ("/", "/ended", "/changes", *_BULK, "/dismiss", "/assign", "/sign-out")
 GUEST_PATHS: Final = frozenset((*_TODAY, *_LISTS, *_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/say"))
 _SPONSOR_PATHS: Final = frozenset(
     (*_BULK, *_TRADE, *_SEND, *_LAYOUTS, "/trades/{name}/answer", "/lists/{name}", "/lists/{name}/answer")
 )
-_COPIED: Final = r"(?=/(?:trades/|affirm|bulk|send|rejected/|lists/|layouts|template\.xlsx))"
+_COPIED: Final = r"(?=/(?:trades/|affirm|bulk|send|rejected/|replies/|lists/|layouts|template\.xlsx))"
 _LINK: Final = re.compile(rf'(?:href|action|data-check)="{_COPIED}'.encode())  # users' text has no bare quote
 
 

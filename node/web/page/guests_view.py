@@ -180,6 +180,7 @@ class GuestPages:
 
     async def _answer(self, _call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
         what = {"change": form.get("change", ""), "approves": form.get("approves") == "Y"}
+        what["words"] = form.get("words", "")
         status, _ = await self.node.ask(reader.person.name, "answer guests", what | read_previewed(form))
         return see_other(f"{PAGE_PATH}?told={status}")
 

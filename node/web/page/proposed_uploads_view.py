@@ -9,6 +9,7 @@ from urllib.parse import quote
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.trade_notes.endings import ProposalOutcome, find_ending
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
@@ -30,6 +31,7 @@ class PendingUpload:
     """An upload that awaits approval. name: its file name. at: in market time.
 
     can_answer: the user is not its proposer. is_current: it would still send what the proposer saw.
+    ending: how it has ended, if it has.
     """
 
     id: str
@@ -38,6 +40,7 @@ class PendingUpload:
     at: datetime
     can_answer: bool
     is_current: bool
+    ending: ProposalOutcome | None
 
     @property
     def path(self) -> str:
@@ -54,6 +57,7 @@ def _named(store: StoreReader, reader: Viewer, action: UserAction, *, is_current
         at=store.market_time(action.at),
         can_answer=not action.is_by(person.name, person.full_name),
         is_current=is_current,
+        ending=find_ending(store.connection, action.institution, action.id),
     )
 
 

@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from decimal import Decimal
@@ -62,6 +62,15 @@ _BULK_ACTIONS: Final = {
     QueueCause.REMINDER: "withdraw",
     QueueCause.OVERDUE: "withdraw",
 }
+_OPTIONS: Final[Mapping[str, Callable[[QueueItem], Iterable[str]]]] = {
+    "counterparty": lambda one: [trade.counterparty_lei] if (trade := one.trade or one.rejected) else [],
+    "market": lambda one: [one.trade.market] if one.trade else [],
+    "cause": lambda one: dict.fromkeys(
+        (one.cause.value, (QueueCause.BOOKS if one.books else one.cause).value)
+    ),
+    "day": lambda one: [str(one.day)],
+}
+"""The options of each filter under which an item is listed."""
 _READERS: Final = WeakKeyDictionary[
     PageData, dict[tuple[str, str], tuple[WorkQueueReader, RequestedChanges, Lock]]
 ]()
@@ -208,10 +217,13 @@ def build_table(
         **{name: [one for one in queue.waiting if one.waits_for == name] for name in ("them", "custodian")},
     }
     cured = {key for offer in queue.cures if offer.key == asked.cure for key in offer.items}
-    items = [one for one in tabs[asked.tab] if asked.matches(one) and (not asked.mine or is_mine(one))]
-    items = [
-        one for one in items if (one.overdue or not asked.overdue) and (one.key in cured or not asked.cure)
+    in_view = [
+        one
+        for one in tabs[asked.tab]
+        if (one.overdue or not asked.overdue) and (one.key in cured or not asked.cure)
     ]
+    choosable = [one for one in in_view if not asked.mine or is_mine(one)]
+    items = list(filter(asked.matches, choosable))
     page = min(asked.page, max(1, -(-len(items) // PAGE_ITEMS)))
     shown = select_page(
         queue,
@@ -228,10 +240,10 @@ def build_table(
         ),
         first=(page - 1) * PAGE_ITEMS + 1,
         page=page,
-        mine=sum(map(is_mine, tabs[asked.tab])),
+        mine=sum(map(is_mine, filter(asked.matches, in_view))),
         tabs={name: len(some) for name, some in tabs.items()},
         groups=Counter(map(_name_group, items)),
-        choices=_list_choices(tabs[asked.tab], asked, say),
+        choices=_list_choices(tabs[asked.tab], choosable, asked, say),
         revisions=tuple(total_revisions(items, say)),
     )
 
@@ -320,28 +332,24 @@ def _link(item: QueueItem, back: str, *, can_approve: bool) -> str:
 
 
 def _list_choices(
-    items: Sequence[QueueItem], asked: TodayQuery, say: Translator
+    every: Sequence[QueueItem], items: Sequence[QueueItem], asked: TodayQuery, say: Translator
 ) -> dict[str, list[tuple[str, str, int]]]:
-    """List each filter's options, the most frequent first. A chosen one stays, even without items."""
-    trades = [one.trade for one in items if one.trade is not None]
-    named = [trade for one in items if (trade := one.trade or one.rejected) and trade.counterparty_lei]
-    names = {one.counterparty_lei: one.counterparty for one in named}
+    """List each filter's options, the most frequent first. A chosen one stays, even without items.
+
+    An option counts the items that choosing it would show, with the other filters as they are.
+    """
+    names = {
+        trade.counterparty_lei: trade.counterparty for one in every if (trade := one.trade or one.rejected)
+    }
     names |= {cause.value: say(f"cause_{cause}") for cause in QueueCause}
-    counts = {
-        "counterparty": Counter(one.counterparty_lei for one in named),
-        "market": Counter(one.market for one in trades if one.market),
-        "cause": Counter(
-            cause.value
-            for one in items
-            for cause in dict.fromkeys((one.cause, QueueCause.BOOKS if one.books else one.cause))
-        ),
-        "day": Counter(str(one.day) for one in items),
-    }
-    for name, counted in counts.items():
-        if (chosen := str(getattr(asked, name) or "")) and chosen not in counted:
-            counted[chosen] = sum(one.group == chosen for one in items)
     names.setdefault(asked.cause, say("queue_one_group"))
-    return {
-        name: [(value, names.get(value) or say.cell(value), count) for value, count in counted.most_common()]
-        for name, counted in counts.items()
-    }
+    choices = {}
+    for name, read in _OPTIONS.items():
+        others = asked.model_copy(update={name: TodayQuery.model_fields[name].default})
+        counted = Counter(value for one in filter(others.matches, items) for value in read(one) if value)
+        if chosen := str(getattr(asked, name) or ""):
+            counted[chosen] = sum(map(asked.matches, items))
+        choices[name] = [
+            (one, names.get(one) or say.cell(one), count) for one, count in counted.most_common()
+        ]
+    return choices

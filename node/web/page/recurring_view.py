@@ -27,6 +27,7 @@ from node.reporting.breaks.rule_offers import (
 )
 from node.reporting.breaks.touch_causes import TouchCause
 from node.reporting.breaks.touches import list_touches
+from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.day_fields import TypedDay
@@ -109,7 +110,11 @@ def _draft_withdrawal(
         return None
     draft = draft_unchanged(store, sides, day, today)
     rules = withdraw_cure(draft.rules, subject)
-    return draft.model_copy(update={"rules": rules}) if rules != draft.rules else None
+    return (
+        continue_terms(store, draft.model_copy(update={"rules": rules}), today)
+        if rules != draft.rules
+        else None
+    )
 
 
 def _draft_offer(

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
+from adapters.messages import render_both
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.trade_index.text_folding import fold_text
 from node.web.page.queue_table import load_queue
@@ -13,7 +14,7 @@ FOUND_MAX: Final = 20  # the work queue has all
 
 
 async def search_rejected(sources: PageData, reader: Viewer, asked: Mapping[str, str]) -> list[QueueItem]:
-    """List the unresolved rejections whose reference or file name has all the words of a search."""
+    """List the unresolved rejections whose names, security or state have all the words of a search."""
     words = fold_text(f"{asked.get('words', '')} {asked.get('reference', '')}").split()
     if not words or reader.rights.copy_scope is not None:
         return []
@@ -23,4 +24,7 @@ async def search_rejected(sources: PageData, reader: Viewer, asked: Mapping[str,
 
 
 def _names(item: QueueItem) -> str:
-    return fold_text("\n".join((item.reference, item.message or "", item.file or "")))
+    names = [item.reference, item.message or "", item.file or "", *render_both("cause_rejected")]
+    if (trade := item.trade or item.rejected) is not None:
+        names += (trade.isin, trade.security.en, trade.security.ja, trade.counterparty)
+    return fold_text("\n".join(names))

@@ -136,9 +136,8 @@ def label_cell(say: Translator, cell: RejectedCell) -> str:
         return say.texts.get(label_of(cell.meaning), "")
     if (part := cell.path.rpartition(".")[2]) in ("currency", "scheme"):  # these only qualify another value
         return say.texts.get(label_of(part), "")
-    name = name_problem_field(
-        Problem(field=cell.field[:256], path=cell.path[:256], rule=Rule.REQUIRED, text="")
-    )
+    path = ".".join(step for step in cell.path.split(".") if step not in _FUND_LISTS)  # they name no value
+    name = name_problem_field(Problem(field=cell.field[:256], path=path[:256], rule=Rule.REQUIRED, text=""))
     text = in_language(name, say.language) if name else ""
     return text[:1].upper() + text[1:]
 

@@ -10,7 +10,7 @@ from canonical.rules import Rules
 from canonical.rules.charges import Tariff
 from canonical.rules.reading import RulesReader, has_default_tax, list_amounts, names_market
 from node.consortium.network_state.market_rules import has_tokyo_time
-from node.core.rules.document import RulesDocument
+from node.core.rules.document import RulesDocument, take_terms
 from node.core.rules.lint import RuleWarning, lint_rules
 from node.core.rules.readings import list_doubtful_settings
 from node.core.store.archive_table import count_entries
@@ -48,11 +48,15 @@ class ReplacedVersion:
 
 @dataclass(frozen=True, slots=True)
 class RuleReview:
-    """A rule change as displayed. kept: later versions that stay. warnings: each with its rule's label."""
+    """A rule change as displayed. kept: later versions that stay, with the terms that they take.
+
+    has_new_terms: its tolerances or automatic steps differ. warnings: each with its rule's label.
+    """
 
     table: TariffTable
     replaced: Sequence[ReplacedVersion]
-    kept: Sequence[SignedVersion]
+    kept: Sequence[ReplacedVersion]
+    has_new_terms: bool
     warnings: Sequence[tuple[str, RuleValue | None]]
     is_backdated: bool
     may_start_today: bool
@@ -81,13 +85,21 @@ def review_rules(
     return RuleReview(
         table=build_table(document.rules, say, latest),
         replaced=[_compare(one, document, say) for one in versions],
-        kept=kept,
+        kept=[
+            _compare(one, document.model_copy(update={"rules": _continue(one.rules, document)}), say)
+            for one in kept
+        ],
+        has_new_terms=take_terms(latest, document.rules) != latest,
         warnings=[(label_rule(place, say), translate_rule(text, say)) for place, text in warnings],
         is_backdated=document.from_trade_date <= today,
         may_start_today=not store.network_state.find_start_problem(
             today, today, count_entries(store.connection)
         ),
     )
+
+
+def _continue(later: Rules, document: RulesDocument) -> Rules:
+    return take_terms(later, document.rules) if document.terms_continue else later
 
 
 def build_table(rules: Rules, say: Translator, other: Rules | None = None) -> TariffTable:

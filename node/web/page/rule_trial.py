@@ -83,7 +83,7 @@ def try_rules(
     funds_max: int = FUNDS_MAX,
 ) -> RuleTrial:
     """Recalculate the open trades that the rules would cover, and all recent agreed trades."""
-    later = [one.since for one in review.kept if one.since] if review else []
+    later = [one.version.since for one in review.kept if one.version.since] if review else []
 
     def is_covered(trade: TradeSummary) -> bool:
         return document.from_trade_date <= trade.trade_date < min(later, default=date.max)

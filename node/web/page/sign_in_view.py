@@ -171,6 +171,8 @@ class SignInPages:
     async def _ask_for_address(self, call: HttpRequest) -> HttpResponse:
         if self._mail and NOTICE in call.query:
             return await self._open_notice(call)
+        if guest_mail.ENDED in call.query:
+            return await self._show_guest_form(call, "guests_session_ended")
         return await self._show_guest_form(call, "" if self._mail else "guests_no_mail")
 
     async def _open_notice(self, call: HttpRequest) -> HttpResponse:

@@ -13,7 +13,7 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error, see_other
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from adapters.messages import LANGUAGES
 from node.pipeline.clients.permissions import Permission
@@ -30,11 +30,13 @@ from node.web.page import (
     compare_view,
     confirmations_view,
     correct_view,
+    form_replies,
     funds_view,
     item_actions_view,
     layouts_view,
     notes_view,
     operator_view,
+    proposals_view,
     proposed_uploads_view,
     questions_view,
     recurring_view,
@@ -110,6 +112,7 @@ class PageSite:
             *compare_view.views(sources),
             *layouts_view.views(sources),
             *questions_view.views(sources),
+            *proposals_view.views(sources),
             *proposed_uploads_view.views(sources),
             *reports_view.views(sources),
             *audit_view.views(sources),
@@ -133,6 +136,7 @@ class PageSite:
             *compare_view.routes(self._guard, self._sources, self.render_in_frame),
             *questions_view.routes(self._guard, self._asking),
             *layouts_view.routes(self._guard, self._asking),
+            *proposals_view.routes(self._guard, self._asking),
             *proposed_uploads_view.routes(self._guard, self._asking),
             *bulk_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),
             *correct_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),
@@ -142,6 +146,7 @@ class PageSite:
             *tariffs_view.routes(self._guard, self._sources, self.render_in_frame),
             *item_actions_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),
             *notes_view.routes(self._guard, self._asking, self.render_in_frame),
+            Route("GET", form_replies.PATH, self._show_reply),
             Route("GET", "/accept", self._show_similar),
             self._guard.act("/accept", Permission.ACT, self._show_similar, bulk_view.FORM_BYTES_MAX),
             Route("GET", "/static/{name}", serve_static, is_open=True),
@@ -149,6 +154,13 @@ class PageSite:
         )
         routes = tuple(replace(one, file_bytes_max=_FILE_LIMITS.get(one.path, 0)) for one in routes)
         return tuple(add_guest_access(routes, self._guard.sign_ins.roster))
+
+    async def _show_reply(self, call: HttpRequest) -> HttpResponse:
+        """Show the page with which a form was answered."""
+        reply = self._guard.replies.find_page(self._guard.authorize(call, None), call.names["name"])
+        if reply is None:
+            raise http_error(HTTPStatus.NOT_FOUND, "this result is no longer kept: open its form again")
+        return reply
 
     async def _show_similar(
         self, call: HttpRequest, _: object = None, form: Form | None = None

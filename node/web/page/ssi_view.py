@@ -338,7 +338,7 @@ async def _answer(asking: ActionClient, _call: HttpRequest, reader: Viewer, form
     """Approve or reject an SSI change."""
     change, status = form.get("change", ""), ActionStatus.CHANGED
     if len(change) <= _ID_CHARACTERS:
-        what = {"change": change, "approves": form.get("approves", "")}
+        what = {"change": change, "approves": form.get("approves", ""), "words": form.get("words", "")}
         status, _ = await asking.ask(reader.person.name, "answer details", what | read_previewed(form))
     return _redirect(status)
 

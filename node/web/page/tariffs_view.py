@@ -6,7 +6,7 @@ from datetime import date
 from functools import partial
 from http import HTTPStatus
 from typing import Final
-from urllib.parse import urlencode
+from urllib.parse import parse_qsl, urlencode
 
 from adapters.bounded_problem import build_problem
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error
@@ -22,6 +22,7 @@ from node.operations.governance.signing_requests import build_signing_request
 from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.rule_offers import add_cure, draft_rounding_term, next_weekday
+from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.access import Form, PageAccess
@@ -90,28 +91,34 @@ class _Editor:
         """The number of the version being drafted."""
         return self.store.network_state.agreed.next_version(*self.sides)
 
-    def open(self, imported: ImportedTariffs | None = None) -> ViewResult:
-        """Show the signed tariffs, or those of a file without problems."""
-        rules = self.opened.rules
-        if imported and imported.tariffs:
-            rules = replace_tariffs(rules, imported.tariffs)
+    def open(self) -> ViewResult:
+        """Show the signed tariffs."""
+        return self._show(self._start_draft())
+
+    def _start_draft(self) -> TariffDraft:
         since = max(next_weekday(self.today), self.opened.since or self.today)
-        draft = draft_rules(rules, self.reader.language)
+        draft = draft_rules(self.opened.rules, self.reader.language)
         if self.step:
             draft = switch_on(draft, self.step, self.reader.language)
             offered, problems = self._parse_start(self.since)
             since = since if problems else offered
-        draft = replace(draft, since=since.isoformat(), version=str(self.next_version))
-        return self._show(draft, imported.problems if imported else (), imported)
+        return replace(draft, since=since.isoformat(), version=str(self.next_version))
+
+    def _import(self, content: bytes, typed: Form) -> ViewResult:
+        """Replace the table by that of a file without problems. The editor's other fields stay as typed."""
+        draft, rules = read_draft(typed) if typed else self._start_draft(), self.opened.rules
+        imported = import_tariffs(content, TariffParser(rules.currency))
+        if imported.tariffs:
+            rows = tabulate_tariffs(replace_tariffs(rules, imported.tariffs), self.reader.language)
+            draft = replace(draft, tariffs=rows)
+        return self._show(draft, imported.problems, imported)
 
     def submit(self, index: TradeIndex, call: HttpRequest, form: Form) -> ViewResult | HttpResponse:
         """Carry out the button that was pressed."""
         command = form.get("do", "")
         if command == "import":
             file = find_uploaded_file(call)
-            return self.open(
-                import_tariffs(file.content if file else b"", TariffParser(self.opened.rules.currency))
-            )
+            return self._import(file.content if file else b"", dict(parse_qsl(form.get("draft", ""))))
         if command not in ("review", "request"):
             draft, line = edit_rows(read_draft(form), command)
             return self._show(draft, focus=line)
@@ -121,6 +128,7 @@ class _Editor:
             return self._show(replace(draft, version=str(self.next_version)), found)
         if self.step:
             found = self._add_rounding_term(index, found)
+        found = continue_terms(self.store, found, self.today)
         firm, text = self.reader.rights.institution, canonical_bytes(found)
         if len(text) > TEXT_BYTES_MAX:
             return self._show(draft, [_report(CodedText("tariff_bad_size", limit=TEXT_BYTES_MAX // 1024))])
@@ -185,7 +193,7 @@ class _Editor:
     def _render(self, template: str, /, **values: object) -> ViewResult:
         called = self.store.name_of(self.counterparty)
         values["address"] = f"{PATH.format(name=self.counterparty)}?version={self.opened.number}"
-        if self.step:  # an import opens the editor anew
+        if self.step:
             values["address"] = f"{values['address']}&{urlencode({'step': self.step, 'since': self.since})}"
         return ViewResult(template, {**values, "called": called, "step": self.step})
 

@@ -28,6 +28,7 @@ from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.page.affirm_view import awaits_answer
 from node.web.page.approvals_view import LapseNotice, list_lapse_notices
 from node.web.page.compare_view import build_books_values
+from node.web.page.proposals_view import ProposalRow, list_proposal_news, may_propose
 from node.web.page.queue_table import TodayQuery, build_table, load_queue, may_approve
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
@@ -80,6 +81,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "table": table,
         "timings": await _load_timings(sources, reader, table.shown.items, at.date()) if asked.tab else {},
         "lapses": await _load_lapses(sources, reader),
+        "proposal_news": await _load_proposal_news(sources, reader),
         "uninstructed": queue.uninstructed and describe_uninstructed(queue.uninstructed),
         "backlog": queue.backlog,
         "backlog_time": queue.backlog and f"{queue.backlog.oldest.astimezone(zone):%H:%M:%S}",
@@ -143,6 +145,12 @@ async def _load_lapses(sources: PageData, reader: Viewer) -> tuple[LapseNotice, 
     if not person.may(Permission.APPROVE) and not (has_rule and person.may(Permission.ACT)):
         return ()
     return await sources.ask(lambda store, _: list_lapse_notices(store, reader, sources.now().date()))
+
+
+async def _load_proposal_news(sources: PageData, reader: Viewer) -> list[ProposalRow] | None:
+    if reader.guest or not may_propose(reader):
+        return None
+    return await sources.ask(lambda store, _: list_proposal_news(store, reader, sources.now()))
 
 
 async def _ended(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:

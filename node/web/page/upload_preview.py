@@ -82,7 +82,14 @@ class PreviewPage:
         """Return the questions while any are open or `shows_all` is set, and else the preview."""
         preview = self.preview
         asks = preview.layout is not None and (shows_all or preview.questions or preview.has_column_errors)
-        defaults = {"name": "", "sent": "", "proposal": None, "answered": "", "shows_all": shows_all}
+        defaults = {
+            "name": "",
+            "sent": "",
+            "proposal": None,
+            "answered": "",
+            "is_typed": False,
+            "shows_all": shows_all,
+        }
         helpers = {
             "describe": describe,
             "letter": column_letter,

@@ -28,7 +28,7 @@ from node.web.page.views import PageView, Viewer, ViewResult
 from node.workflow.action_handlers.protocol import ActionStatus
 from node.workflow.uploads.changes import Outcome
 from node.workflow.uploads.correction_preview import CorrectionPreview, preview_any_upload, read_request
-from node.workflow.uploads.pasted_rows import parse_pasted_rows
+from node.workflow.uploads.pasted_rows import parse_pasted_rows, restore_pasted_rows
 from node.workflow.uploads.prefilled_rows import answer_own_columns, build_prefilled_rows
 from node.workflow.uploads.preview import Preview, Upload
 from node.workflow.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
@@ -74,8 +74,12 @@ async def _show_form(sources: PageData, call: HttpRequest, reader: Viewer) -> Vi
             lambda store, _: build_prefilled_rows(store, reader.rights, trade, say, say.day)
         )
     columns = dict.fromkeys((*COLUMNS, *(meaning for row in rows for meaning, text in row.items() if text)))
+    earlier = load_upload(
+        sources.settings.data_folder, reader.rights.institution, call.query.get("again", "")
+    )
     values = {
         "trade": trade,
+        "lines": restore_pasted_rows(earlier) if earlier else "",
         "rows": [[row.get(meaning, "") for meaning in columns] for row in rows],
         "guests": {} if rows else guests,
         "is_empty": "empty" in call.query,
@@ -136,7 +140,12 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
     if page is None:
         return ViewResult("upload_expired.html", status=HTTPStatus.NOT_FOUND)
     sent = call.query.get("sent", "")
-    view = page.show(name=name, sent=sent if sent in _RESULTS else "", shows_all="layout" in call.query)
+    view = page.show(
+        name=name,
+        sent=sent if sent in _RESULTS else "",
+        shows_all="layout" in call.query,
+        is_typed=bool(restore_pasted_rows(page.preview.upload)),
+    )
     if not page.preview.can_be_sent:
         return view
     request = {"list": name, "told": page.preview.form.answers, "seen": page.preview.digest}

@@ -27,6 +27,8 @@ from node.pipeline.clients.unapplied_messages import filter_behind, list_senders
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.inbound.failed_messages import RejectedSource, queue_rereading
 from node.pipeline.preview.previewer import PlannedChange
+from node.pipeline.replica.overtaken_proposals import find_overtaking
+from node.pipeline.trade_notes.endings import ProposalEnd, ProposalOutcome, build_end_record
 from node.pipeline.trade_notes.user_action import (
     WORDS_CHARACTERS,
     StoredUserAction,
@@ -179,15 +181,29 @@ def _build_answer(
         found = _find_any_proposal(view, institution, name)
         if found is not None and kind is UserActionKind.APPROVED:
             require_read(view, tools.behind, [found.action])
+        lapse = _find_lapse(view, person, found) if found is not None else None
     if found is None:
         return ActionStatus.CHANGED
     proposed = found.action
     if proposed.is_by(person.name, person.full_name):
         return ActionStatus.FORBIDDEN
-    if kind is UserActionKind.APPROVED and isinstance(found, ProposedUpload) and not found.is_current:
+    if lapse is not None and kind is UserActionKind.APPROVED:
         return ActionStatus.CHANGED
+    if lapse is not None:
+        return build_end_record(institution, name, lapse._replace(reason=words), proposed)
     about = proposed.model_dump(include={"trade", "position", "offer", "act"})
     return build_user_action(person, kind, id=build_decision_id(name), about=name, words=words, **about)
+
+
+def _find_lapse(
+    view: StoreReader, person: User, found: ActionProposal | ProposedUpload | AnswerProposal
+) -> ProposalOutcome | None:
+    """Return the end of a proposal if what it would change has changed. That of an action is not found."""
+    if isinstance(found, AnswerProposal):
+        return find_overtaking(view.connection, view.network_state, found.action.institution, found.action.id)
+    if isinstance(found, ProposedUpload) and not found.is_current:
+        return ProposalOutcome(ProposalEnd.OUTDATED, person.name, person.full_name, epoch_microseconds())
+    return None
 
 
 def _find_any_proposal(

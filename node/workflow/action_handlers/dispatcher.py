@@ -26,6 +26,7 @@ from node.workflow.action_handlers import (
     fund_changes,
     guest_changes,
     notes,
+    own_proposals,
     people_requests,
     previews,
     rule_changes,
@@ -80,6 +81,7 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "reset layout": (uploads.handle_layout_reset, None),
     "sign rules": (rule_signatures.handle_signature, LockScope.DETAILS),
     "submit rules": (rule_changes.handle_signed_rules, None),
+    "withdraw proposal": (own_proposals.handle_withdrawal, LockScope.DETAILS),
     "word": (notes.handle_note, LockScope.NOTES),
 }
 _OF_TRADES: Final = ("act", "act on many", "answer", "correct", "list", "preview", "check previews")

@@ -1,7 +1,7 @@
 """Handlers that add and change a firm's guests: one user proposes, and another approves.
 
 "propose guests": {"guests": [GuestRequest, ...]}
-"answer guests": {"change": its id, "approves": true or false}
+"answer guests": {"change": its id, "approves": true or false, "words": the reason for a rejection}
 """
 
 import asyncio
@@ -43,7 +43,7 @@ from node.reporting.trade_index.change_impact import ChangeScope, find_impact
 from node.workflow.action_handlers.fund_changes import Aliases
 from node.workflow.action_handlers.late_answers import build_advance_answers
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
-from node.workflow.action_handlers.ssi_changes import may_change, write_document
+from node.workflow.action_handlers.ssi_changes import has_ended, may_change, note_reason, write_document
 from node.workflow.users.user import User
 
 _OF_RECORD: Final = frozenset(
@@ -150,7 +150,9 @@ async def handle_guest_approval(
             return ActionStatus.CHANGED
         if change.is_by(person.name, person.full_name):
             return ActionStatus.FORBIDDEN
-        if decision.approves and list_errors(view, sponsor, change.proposal.updates):
+        if decision.approves and (
+            has_ended(view, sponsor, change.id) or list_errors(view, sponsor, change.proposal.updates)
+        ):
             return ActionStatus.CHANGED
         return build_guest_entry(view.network_state, view.settings.sp, sponsor, decision)
 
@@ -163,7 +165,9 @@ async def handle_guest_approval(
         return ActionStatus.DONE if is_own else ActionStatus.CHANGED
 
     answers = await build_advance_answers(tools, person, what, plan_guest_approval)
-    return ActionResponse(await write_document(tools, person, build, find, answers))
+    return ActionResponse(
+        await write_document(tools, person, build, find, [*answers, *note_reason(person, what)])
+    )
 
 
 def plan_guest_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> PlannedChange | None:

@@ -21,7 +21,14 @@ from adapters.clock import epoch_microseconds
 from node.core.base.identity import is_same_person
 from node.core.base.output_model import OutputModel
 from node.core.ledger.entry import DocumentEntry
-from node.pipeline.clients.people_changes import FIRM_ROLES, INVITING, ChangeState, PeopleChange, is_about
+from node.pipeline.clients.people_changes import (
+    APPROVALS,
+    FIRM_ROLES,
+    INVITING,
+    ChangeState,
+    PeopleChange,
+    is_about,
+)
 from node.pipeline.clients.people_records import (
     AcceptedInvitation,
     PeopleAction,
@@ -84,13 +91,21 @@ async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str
         return _refuse(cause)
     if len(pending) >= PENDING_MAX:
         return _refuse("too_many")
-    # Nobody could approve the change.
-    if not any(_is_administrator(roster, lei, name) for name in roster.entries):
-        return _refuse("no_administrators")
     # The proposal would be an administrator's approval of their own access.
     if not person.is_client and is_about(proposal, person.name, person.full_name):
         return _refuse("subject", ActionStatus.FORBIDDEN)
+    if cause := _check_approvers(roster, lei, proposal):
+        return _refuse(cause)
     return await _publish(tools, lei, proposal, code)
+
+
+def _check_approvers(roster: Roster, lei: str, proposal: PeopleProposal) -> str:
+    """Return why nobody could approve a change; empty if enough administrators can."""
+    staff = (one.person for name, one in roster.entries.items() if _is_administrator(roster, lei, name))
+    may_approve = [not is_about(proposal, one.name, one.full_name) for one in staff]
+    if sum(may_approve) >= APPROVALS:
+        return ""
+    return "no_administrators" if all(may_approve) else "no_approver"
 
 
 def _list_competing_changes(roster: Roster, lei: str, proposal: PeopleProposal) -> list[PeopleChange]:

@@ -210,7 +210,7 @@ def _plan_signature(view: StoreReader, person: User, what: Mapping[str, Any]) ->
     if theirs := find_equal_proposal(view, firm, rules, today):
         agreement, entries = theirs.act, []
     else:  # until a colleague approves, the document is encrypted for this firm alone
-        head = rules.model_dump(exclude={"rules"})
+        head = rules.model_dump(exclude={"rules", "terms_continue"})
         agreement = AgreeRules(institution=firm, number=1, document=draft.id.hex(), **head)
         entries = [encrypt_document(draft, long_lived_readers(view.network_state, firm, firm))]
     ticked = tuple(one for one in what.get(NOT_INSTRUCTED, ()) if find_parties(view.connection, one))

@@ -3,7 +3,7 @@
 A proposal from the API takes two approvers, because one of them may hold its token.
 
     "propose details": {"details": [StandingDetail, ...]}
-    "answer details": {"change": its id, "approves": "Y" or ""}
+    "answer details": {"change": its id, "approves": "Y" or "", "words": the reason for a rejection}
 
 Both are private documents of the institution (node.pipeline.ssis.ssi), and both are idempotent.
 DONE or PROPOSED means that the ledger has the document.
@@ -25,6 +25,7 @@ from node.pipeline.funds.checks import check_change
 from node.pipeline.funds.records import FundChange
 from node.pipeline.preview.previewer import PlannedChange
 from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.replica.overtaken_proposals import find_overtaking
 from node.pipeline.ssis.ssi import (
     DETAILS_MAX,
     SsiDecision,
@@ -37,9 +38,11 @@ from node.pipeline.ssis.ssi import (
     next_decision_number,
 )
 from node.pipeline.ssis.ssi_merge import SsiFunds
-from node.pipeline.trade_notes.user_action import UserAction, queue_user_action
+from node.pipeline.trade_notes.endings import ProposalEnd, ProposalOutcome, build_end_record, find_ending
+from node.pipeline.trade_notes.user_action import WORDS_CHARACTERS, UserAction, queue_user_action
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.late_answers import build_advance_answers
+from node.workflow.action_handlers.notes import sanitize_text
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.users.user import User
 
@@ -108,7 +111,7 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
             return ActionStatus.FORBIDDEN
         if change.answer is not None:
             return _status_for_user(change.answer, person, approves=approves)
-        if approves and _is_overtaken(view, lei, change.proposed):
+        if approves and (has_ended(view, lei, name) or _is_unfit(view, lei, change.proposed)):
             return ActionStatus.CHANGED
         if approves and change.needs_endorsement:
             return SsiEndorsement(**_by(person), about=name)
@@ -124,7 +127,25 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
         )
 
     answers = await build_advance_answers(tools, person, what, plan_ssi_approval)
-    return ActionResponse(await write_document(tools, person, build, find, answers))
+    return ActionResponse(
+        await write_document(tools, person, build, find, [*answers, *note_reason(person, what)])
+    )
+
+
+def has_ended(view: StoreReader, firm: str, name: str) -> bool:
+    """Return whether a change was withdrawn, replaced or overtaken, although its documents lack that yet."""
+    store = view.connection
+    return bool(find_ending(store, firm, name) or find_overtaking(store, view.network_state, firm, name))
+
+
+def note_reason(person: User, what: Mapping[str, Any]) -> list[UserAction]:
+    """Return the record of the reason for rejecting a change, which the change's documents cannot hold."""
+    if what["approves"] or not (reason := sanitize_text(str(what.get("words", "")))[:WORDS_CHARACTERS]):
+        return []
+    ending = ProposalOutcome(
+        ProposalEnd.REJECTED, person.name, person.full_name, epoch_microseconds(), reason
+    )
+    return [build_end_record(person.rights.institution, str(what["change"]), ending)]
 
 
 def plan_ssi_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> PlannedChange | None:
@@ -139,12 +160,12 @@ def plan_ssi_approval(tools: HandlerContext, person: User, what: Mapping[str, An
     lei = person.rights.institution
     with tools.view() as view:
         change = find_change(view.connection, lei, str(what["change"])) if what["approves"] else None
-        if change is None or change.answer is not None or _is_overtaken(view, lei, change.proposed):
+        if change is None or change.answer is not None or _is_unfit(view, lei, change.proposed):
             return None
     return PlannedChange(ssis=change.proposed.details, funds=change.proposed.funds or (), is_proposed=True)
 
 
-def _is_overtaken(view: StoreReader, lei: str, proposal: SsiProposal) -> bool:
+def _is_unfit(view: StoreReader, lei: str, proposal: SsiProposal) -> bool:
     """Return whether a proposal no longer fits the firm's funds."""
     if proposal.funds:
         return any(any(check_change(view.connection, view.network_state, lei, one)) for one in proposal.funds)

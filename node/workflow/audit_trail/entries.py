@@ -1,5 +1,6 @@
 """Build a page of the audit trail: each action with its decision, its outcome, and the values it changed."""
 
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any, Final
 
@@ -9,7 +10,9 @@ from canonical.message import Cancellation
 from node.consortium.network.act import AgreeRules
 from node.consortium.network.act_mandates import DeclineRules
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.network_state.rules_history import LATEST
 from node.core.base.identity import CLIENT_LOGIN
+from node.core.rules.description import diff_rules
 from node.core.store.store import fetch_all
 from node.pipeline.clients.table_answers import REREAD, TABLE_ANSWERS, read_change
 from node.pipeline.history.own_references import find_original_reference, is_generated
@@ -50,6 +53,7 @@ from node.workflow.audit_trail.models import (
     AuditSearch,
     AuditStep,
 )
+from node.workflow.audit_trail.outcomes import explain_entry
 from node.workflow.audit_trail.records import AuditRecord, SsiRecord, iter_records
 from node.workflow.trade_actions.approval import DAYS_BACK, find_proposal
 from node.workflow.trade_actions.restatement import Group
@@ -86,7 +90,7 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
     if isinstance(record, AuditEntry):
         return record
     if isinstance(record, SsiRecord):
-        return _ssi_entry(view, record, position)
+        return explain_entry(view, institution, record.change.id, _ssi_entry(view, record, position))
     if isinstance(record, TradeNoteRecord):
         return AuditEntry(
             action=record.saying.value,
@@ -107,7 +111,7 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
         RESET_ACTION: _reset_entry,
         TABLE_ANSWERS: _table_answers_entry,
     }.get(record.act, _action_entry)
-    return build(view, record, position)
+    return explain_entry(view, record.institution, record.id, build(view, record, position))
 
 
 def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> AuditEntry:
@@ -225,8 +229,20 @@ def _describe_rules(
         changes=(
             AuditChange(field="rules_version", before=str(signed.version - 1), after=str(signed.version)),
             AuditChange(field="rules_since", before="", after=signed.from_trade_date.isoformat()),
+            *_list_changed_rules(view, signed),
         ),
     )
+
+
+def _list_changed_rules(view: StoreReader, signed: AgreeRules) -> Iterator[AuditChange]:
+    """Compare signed rules with those that they replace on their first day. A command cannot read them."""
+    state, sides = view.network_state, (signed.broker, signed.investor)
+    if (new := state.agreed.document(signed.document)) is None or state.agreed.missing(*sides):
+        return
+    later = (position for position, act in state.agreed.versions(*sides) if act.version >= signed.version)
+    old = state.agreed.select(state.public, sides, signed.from_trade_date, min(later, default=LATEST))
+    for one in diff_rules(new.model_copy(update={"rules": old}), new):
+        yield AuditChange(field=one.place, before=one.before or "", after=one.after or "")
 
 
 def _action_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:

@@ -22,6 +22,7 @@ from node.reporting.inspection.trade_trace import list_trade_messages
 from node.workflow.audit_trail.action_messages import find_authors
 from node.workflow.audit_trail.changes import compare_details, compare_fund
 from node.workflow.audit_trail.models import AuditChange, AuditEntry, AuditOutcome
+from node.workflow.audit_trail.outcomes import explain_entry
 from node.workflow.audit_trail.people import build_step
 from node.workflow.users.guest_users import GuestOrigin, is_entered
 
@@ -129,7 +130,7 @@ def list_guest_entries(view: StoreReader, sponsor: str) -> Iterator[tuple[GuestC
             rejected=steps[-1] if change.state == "rejected" else None,
             changes=tuple(values),
         )
-        yield change, entry
+        yield change, explain_entry(view, sponsor, change.id, entry)
         for one in proposal.updates if change.state == "approved" else ():
             earlier[one.guest.id].append(one)
 

@@ -13,12 +13,15 @@ TEXT_CHARACTERS_MAX: Final = 128
 
 
 class AuditOutcome(StrEnum):
-    """The result of an action. lapsed: approved, but the trade changed first. expired: never answered."""
+    """The result of an action. lapsed: what it would change had changed first. expired: never answered."""
 
     DONE = "done"
     SENDING = "sending"
     AWAITING_APPROVAL = "awaiting_approval"
     REJECTED = "rejected"  # by the colleague who had to approve it
+    WITHDRAWN = "withdrawn"
+    REPLACED = "replaced"  # by its author's later proposal
+    AUTHOR_REMOVED = "author_removed"
     LAPSED = "lapsed"
     EXPIRED = "expired"
     NOT_ON_LEDGER = "not_on_ledger"  # the node or the matching refused its messages
@@ -56,6 +59,7 @@ class AuditEntry(OutputModel):
 
     action: one of the kinds of /acts; or upload, ssi, guests, rules, dismiss, note, taken, handed_back,
     reminder. trade: its id. references: yours for the trade. file: an upload's name.
+    rejected: the user who ended a proposal without effect; `outcome` says how.
     guest: the name of the guest whose side it is. origin: "entered" by your staff, or sent by the guest's
     user ("link") or system ("file").
     """

@@ -10,6 +10,7 @@ from node.pipeline.clients.people_changes import ChangeState, PeopleChange, list
 from node.pipeline.clients.people_records import AcceptedInvitation, PeopleStep, list_people_records
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.audit_trail.models import AuditChange, AuditEntry, AuditOutcome, AuditStep
+from node.workflow.audit_trail.outcomes import explain_entry
 
 _OUTCOMES: Final = {
     ChangeState.PENDING: AuditOutcome.EXPIRED,
@@ -28,7 +29,7 @@ def list_people_entries(view: StoreReader, lei: str) -> Iterator[tuple[int, Audi
         content, position = record.content, record.position
         if (change := changes.get(record.id)) is not None:
             steps = [content.by, *change.approvals, *filter(None, (change.rejection,))]
-            yield position, _build_entry(change, zone), steps
+            yield position, explain_entry(view, lei, change.id, _build_entry(change, zone)), steps
         elif isinstance(content, AcceptedInvitation) and content.password in passwords:
             by = build_step(content.by, zone, position)
             entry = AuditEntry(action="person_password", outcome=AuditOutcome.DONE, channel="page", by=by)

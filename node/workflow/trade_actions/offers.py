@@ -130,6 +130,8 @@ class PartyTradeState:
     revision: DueRevision | None = None  # how corrected rules or calendars would change it
     adopted: AgreedTrade | None = None  # the record after consent, if `asked` adopts the calculation
     successors: tuple[tuple[str, AgreedTrade], ...] = ()  # the trades that may replace its single funds
+    overruling: tuple[LikelyPartner, AgreedTrade] | None = None  # the trade that has overruled this one
+    is_counterpartys_turn: bool = False  # it has to follow its consent, or to end its overruled trade
     tariff: tuple[Calculation, ...] = ()  # by the signed tariff, if the party states amounts in an open trade
 
     @property

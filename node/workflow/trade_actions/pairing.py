@@ -7,6 +7,7 @@ from canonical.contracts.facade import OWN_BLOCK
 from canonical.identifiers import LINKS_MAX, LinkKind
 from canonical.message import AllocationInstruction, Message, Role
 from node.consortium.setup.page_settings import Act
+from node.workflow.trade_actions.amendments import build_agreed_confirmation
 from node.workflow.trade_actions.offers import (
     ACT_MESSAGES_MAX,
     LikelyPartner,
@@ -28,18 +29,25 @@ _CHANGES_AMOUNTS = frozenset({"side", "quantity"})
 
 def build_pairings(standing: PartyTradeState) -> Iterator[TradeAction]:
     """Yield one action for each likely partner for which the firm's messages can be corrected."""
-    for partner in standing.partners:
-        if _CHANGES_AMOUNTS.isdisjoint(partner.apart):
-            groups = [
-                tuple(_corrected(one, partner, standing.role) for one in together)
-                for together in standing.own_groups
-            ]
-        else:
-            groups = _with_their_figures(standing)
+    for partner, groups in _list_corrections(standing):
         messages = [one for together in groups for one in together]
         if 0 < len(messages) <= ACT_MESSAGES_MAX and all(map(is_valid_message, messages)):
             group_messages = assign_references(standing, Act.PAIR, groups)
             yield TradeAction(Act.PAIR, group_messages, is_bond=standing.is_bond, partner=partner)
+
+
+def _list_corrections(standing: PartyTradeState) -> Iterator[tuple[LikelyPartner, list[Group]]]:
+    """Yield each partner, with the replacements that would pair the firm's messages with it."""
+    own = standing.own_groups
+    if standing.overruling is not None:
+        partner, record = standing.overruling
+        if (agreed := build_agreed_confirmation(standing, record)) is not None:
+            yield partner, list(restate_messages(own, [agreed], frozenset(), with_block=True))
+    for partner in standing.partners:
+        if _CHANGES_AMOUNTS.isdisjoint(partner.apart):
+            yield partner, [tuple(_corrected(one, partner, standing.role) for one in each) for each in own]
+        else:
+            yield partner, _with_their_figures(standing)
 
 
 def _corrected(message: Message, partner: LikelyPartner, role: Role) -> Message:

@@ -17,7 +17,7 @@ from canonical.rules import Rules
 from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.core.store.archive_table import count_entries
-from node.pipeline.history.agreed_trades import load_last_revision, states_agreement
+from node.pipeline.history.agreed_trades import find_agreed, load_last_revision, states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.facts import load_detail_inputs
@@ -25,7 +25,7 @@ from node.pipeline.settlement.missing_details import load_guest_sides
 from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
 from node.pipeline.terms.tariff_amounts import awaits_brokers_terms, calculate_alone, find_signed_tariff
 from node.pipeline.trade_notes.clearance import list_possible_duplicates
-from node.pipeline.trade_view.drafts import Draft
+from node.pipeline.trade_view.drafts import Draft, find_reopener
 from node.pipeline.trade_view.dry_run import build_consent, try_messages
 from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.pairing import find_near_match
@@ -33,6 +33,7 @@ from node.pipeline.trade_view.sides import TradeSide, is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
 from node.reporting.breaks.due_revisions import find_due_revision
 from node.reporting.breaks.open_trade import OTHER
+from node.reporting.breaks.overruled_trades import OverruledFinder
 from node.reporting.breaks.signed_tariff import (
     calculate_by_tariff,
 )
@@ -72,6 +73,8 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     pairing = _read_pairing(view, half, role, stored.summary.status)
     state = _add_statements(view, state, pairing, stored.summary, final)
     state = _add_remedies(view, institution, state, pairing, stored.summary)
+    if pairing.is_unagreed:
+        return _add_earlier_answers(view, state, stored.summary)
     if pairing.their_draft:
         return _add_their_draft(view, state, half, pairing.their_draft)
     return state
@@ -172,6 +175,20 @@ def _add_remedies(
     return replace(
         state, revision=revision, tariff=tariff, outdated=outdated, decisions=decisions, successors=successors
     )
+
+
+def _add_earlier_answers(view: StoreReader, state: PartyTradeState, trade: TradeSummary) -> PartyTradeState:
+    """Add what an answer to a conflict, or a consent, has left to do about an open trade."""
+    if (overruling := OverruledFinder().of(view, [trade]).get(trade.id)) is None:
+        trades = (trade.id, *(one.trade for one in state.partners))
+        has_asked = any(find_reopener(view.connection, one) is state.role for one in trades)
+        return replace(state, is_counterpartys_turn=has_asked)
+    if not state.has_sent:
+        return replace(state, is_counterpartys_turn=True)
+    if (record := find_agreed(view.connection, overruling.trade)) is None:
+        return state
+    partner = LikelyPartner(overruling.trade, overruling.references, record.terms, (), frozenset())
+    return replace(state, overruling=(partner, record))
 
 
 def _add_their_draft(

@@ -19,9 +19,11 @@ from canonical.submission import Submission
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
+from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.pending_submissions import iter_pending_submissions
 from node.pipeline.history.versions import Messages
+from node.pipeline.inbound.register.upload_namer import UploadNamer
 from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
@@ -39,8 +41,9 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade, summarise
+from node.pipeline.tables.trade_figures import TradeFigures
 from node.pipeline.tables.unread import CANCEL, SKIP
-from node.pipeline.tables.verdicts import Relation
+from node.pipeline.tables.verdicts import Fit, Relation
 from node.pipeline.terms.upload_defaults import generate_reference
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -78,7 +81,7 @@ class PreviewedTrade:
         return self.draft.reference if is_generated(sent) else sent
 
 
-_TOPICS: Final = {
+_TOPICS: Final[dict[Relation | Fit, str]] = {
     **dict.fromkeys(
         (Relation.CORRECTS, Relation.DIFFERS, Relation.OTHER_VERSION, Relation.SUPERSEDED), "replace"
     ),
@@ -86,7 +89,10 @@ _TOPICS: Final = {
     **dict.fromkeys((Relation.REBOOKS, Relation.REVIVES), "was_cancelled"),
     Relation.MENTIONS: "mentioned",
     Relation.UNKNOWN: "nothing_to_correct",
+    **dict.fromkeys((Fit.OTHER_COUNTERPARTY, Fit.NUMBER_ELSEWHERE), "moved"),
+    Fit.LEFT_FILE: "left_file",
 }
+"""The question for a fit, or else for its verdict."""
 
 
 class ChangeFinder:
@@ -95,17 +101,24 @@ class ChangeFinder:
     def __init__(self, view: StoreReader, layout: Layout, identities: Mapping[int, RowIdentity]) -> None:
         self._connection, self._layout, self._own = view.connection, layout, layout.known.own
         self._identities, self._sent = identities, dict[str, SentTrades]()
+        self._repeated = set[tuple[str, str]]()
         self._allocated = dict[tuple[str, str], int]()  # the line that sends an ISIN and allocation ID
-        self._cancelled, self._pending = set[tuple[str, str]](), defaultdict[str | None, list[Messages]](list)
+        self._cancelled, self._pending = set[tuple[str, str]](), defaultdict[object, list[Messages]](list)
         for messages in iter_pending_submissions(view.connection, self._own.lei):
             if trade := self._summarise(messages):
-                self._pending[trade.terms.instrument.isin].append(messages)
+                for key in (trade.terms.instrument.isin, trade.quantity):
+                    self._pending[key].append(messages)
         self._parser = MessageParser(layout.known.directory)
         self._client = build_staff_client(self._own.lei, view.network_state.now)
 
     def preview_all(self, drafts: Sequence[Draft]) -> tuple[PreviewedTrade, ...]:
         """Return what sending each draft does. A cancellation that is rebooked is part of that correction."""
         shown = [one for one in drafts if not (one.cancels and one.successor)]
+        namer = UploadNamer(self._connection, self._client)
+        shown = [one if one.errors else namer.name(one, self._identities[one.line]) for one in shown]
+        for draft in (one for one in shown if one.messages and not one.errors):
+            if stated := self._open_sent(draft).find_current(draft.reference):
+                self._repeated.add((draft.terms[COUNTERPARTY], stated.reference))
         found = {one.line: self._preview(one) for one in sorted(shown, key=lambda one: not one.cancels)}
         return tuple(found[one.line] for one in shown)
 
@@ -147,17 +160,23 @@ class ChangeFinder:
     def _open_sent(self, draft: Draft) -> SentTrades:
         if (party := draft.terms[COUNTERPARTY]) not in self._sent:
             self._sent[party] = SentTrades(
-                self._connection, self._own, party, lambda one: self._pending[one.isin], is_upload=True
+                self._connection, self._own, party, self._list_pending, is_upload=True
             )
-            self._sent[party].cancelled = self._cancelled
+            self._sent[party].cancelled, self._sent[party].repeated = self._cancelled, self._repeated
         return self._sent[party]
+
+    def _list_pending(self, figures: TradeFigures) -> list[Messages]:
+        return [*self._pending[figures.isin], *self._pending[figures.quantity]]
 
     def _change(self, trade: PreviewedTrade, stated: UploadedTrade, verdict: Verdict) -> PreviewedTrade:
         """Ask whether rows replace an earlier trade, or are another one."""
-        draft, sent, topic = trade.draft, self._open_sent(trade.draft), _TOPICS[verdict.relation]
+        draft, sent = trade.draft, self._open_sent(trade.draft)
+        topic = _TOPICS.get(verdict.fit) or _TOPICS[verdict.relation]
         own, figures = sent.find_versions(draft.reference), self._identities[draft.line].figures
         choices = [Outcome.REPLACE, Outcome.NEW, SKIP] if trade.before else [Outcome.NEW, SKIP]
-        if len({message.reference for one in verdict.trades for message in one.messages}) > 1:
+        if trade.before and trade.before.counterparty != sent.counterparty:
+            topic, choices = "moved", [SKIP, Outcome.NEW]  # a replacement cannot reach that counterparty
+        elif len({message.reference for one in verdict.trades for message in one.messages}) > 1:
             topic = "funds_sent" if _is_covered(stated, verdict.trades) else "several_earlier"
             choices = [SKIP, Outcome.NEW]
         elif verdict.relation is Relation.DIFFERS:
@@ -236,7 +255,7 @@ class ChangeFinder:
 def _separate_reference(draft: Draft, stated: UploadedTrade) -> str:
     """Return the reference for a trade whose number is taken: the same whenever it is uploaded again."""
     content = canonical_bytes(draft.messages[0].model_copy(update={"remarks": None})).decode()
-    return generate_reference({}, f"{stated.reference} {content}")
+    return generate_reference({}, remove_date(f"{stated.reference} {content}"))
 
 
 def _is_covered(trade: UploadedTrade, sent: Sequence[SentTrade]) -> bool:

@@ -15,7 +15,6 @@ from node.reporting.breaks.unresolved_rejections import list_unresolved
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.corrections import CorrectableMessage, CorrectedMessage, Obstacle
 from node.workflow.uploads.preview import Preview, Upload, preview_upload
-from node.workflow.uploads.rejected_cells import RejectedCell
 from node.workflow.uploads.saved_layouts import LayoutFolder
 
 _MARK: Final = b"\0yakujo correction\n"
@@ -45,12 +44,11 @@ def read_request(upload: Upload) -> CorrectionRequest | None:
 class CorrectionPreview(Preview):
     """A correction as it is read now. key: its rejection's, in the work queue.
 
-    changes: the changed cells, with their new texts. is_stored: this very correction has been sent.
+    is_stored: this very correction has been sent.
     """
 
     corrected: CorrectedMessage = field(default_factory=CorrectedMessage)
     key: str = ""
-    changes: tuple[tuple[RejectedCell, str], ...] = ()
     is_stored: bool = False
 
     @property
@@ -103,9 +101,4 @@ def preview_any_upload(
             upload, corrected=CorrectedMessage(obstacle=Obstacle.ENDED), is_stored=is_own
         )
     message = CorrectableMessage(view, institution, rejection, unresolved)
-    return CorrectionPreview(
-        upload,
-        corrected=message.correct(request.texts),
-        key=rejection.refusal.key,
-        changes=tuple((one, request.texts[one.key]) for one in message.cells if one.key in request.texts),
-    )
+    return CorrectionPreview(upload, corrected=message.correct(request.texts), key=rejection.refusal.key)

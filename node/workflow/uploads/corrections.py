@@ -14,7 +14,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from adapters.corrected_cells import OF_ONE_VALUE
+from adapters.corrected_cells import is_curable
 from adapters.errors import YakujoError
 from adapters.format import NativeMessage
 from adapters.link import Arrival
@@ -57,6 +57,7 @@ from node.reporting.breaks.continued_rejections import (
 )
 from node.reporting.breaks.rejections import ScannedRejection
 from node.reporting.inspection.store_reader import StoreReader
+from node.workflow.uploads.edit_effects import CellChange, find_idle_edits, list_changes
 from node.workflow.uploads.rejected_cells import (
     CellRole,
     RejectedCell,
@@ -87,6 +88,7 @@ class CorrectedMessage(NamedTuple):
 
     messages: empty if only the store can complete them. new_trades: whether they only state new trades.
     repeats: the other references under which the firm may have sent the same trade.
+    changes: read back from the corrected bytes. idle: the edits without effect, which are errors.
     """
 
     arrival: Arrival | None = None
@@ -95,6 +97,8 @@ class CorrectedMessage(NamedTuple):
     messages: tuple[tuple[Message, ...], ...] = ()
     new_trades: bool = False
     repeats: tuple[str, ...] = ()
+    changes: tuple[CellChange, ...] = ()
+    idle: tuple[RejectedCell, ...] = ()
 
 
 class CorrectableMessage:
@@ -121,13 +125,18 @@ class CorrectableMessage:
     @cached_property
     def cells(self) -> list[RejectedCell]:
         """Its values, with the faulty ones marked; none if it cannot be read again."""
+        if self._file is None or not self._all_cells or len(self._lines) <= ROWS_MAX:
+            return self._all_cells
+        faulty = {one.line for one in self._all_cells if one.problems}
+        return [one for one in self._all_cells if one.line in faulty]
+
+    @cached_property
+    def _all_cells(self) -> list[RejectedCell]:
         problems = self.rejection.refusal.problems
         if self._client is None or self._number is None:
             return []
         if self._file is not None:
-            cells = list(iter_table_cells(self._file, self._lines, problems))
-            faulty = {one.line for one in cells if one.problems}
-            return [one for one in cells if len(self._lines) <= ROWS_MAX or one.line in faulty]
+            return list(iter_table_cells(self._file, self._lines, problems))
         name = self._client.mapping_name(self._message.message)
         if name is None or isinstance(self._client, TableClient):
             return []
@@ -168,7 +177,20 @@ class CorrectableMessage:
             return CorrectedMessage(obstacle=head)
         raw = attach_answers(head, split_answers(self._stored)[1])
         origin = name_correction(self._origin, self.rejection.id)
-        return self._judge(Arrival(self._client.name, origin, raw, is_named=True))
+        judged = self._judge(Arrival(self._client.name, origin, raw, is_named=True))
+        edited = [one for one in self.cells if one.key in texts]
+        if judged.arrival and (idle := find_idle_edits(self._client, self._parser, raw, edited)):
+            judged = CorrectedMessage(idle=idle)
+        return judged._replace(changes=list_changes(self._all_cells, self._read_back(raw)))
+
+    def _read_back(self, raw: bytes) -> list[RejectedCell]:
+        """List the cells of a correction, as its bytes state them."""
+        assert self._client is not None
+        if (file := self._open_table(raw)) is not None:
+            return list(iter_table_cells(file, self._lines, ()))
+        [message] = self._client.decode(raw)
+        name = self._client.mapping_name(message.message) or ""
+        return list_message_cells(self._client, name, message, self.rejection.source, ())
 
     def _build_head(self, texts: Mapping[str, str]) -> FileAnswers | Obstacle:
         """Describe the correction, on top of those that its arrival has had before."""
@@ -282,7 +304,7 @@ class CorrectableMessage:
     def _has_format_fault(self) -> bool:
         """Return whether its format has found a fault that no cell's value cures."""
         faults = () if self._file is not None else self._message.problems
-        return any(one.rule not in OF_ONE_VALUE for one in faults)
+        return not all(is_curable(self._message, one) for one in faults)
 
     def _is_own(self, reference: str) -> bool:
         return resolve_sent(self._view.connection, self._lei, reference).submitted is not None

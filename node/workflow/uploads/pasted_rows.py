@@ -30,3 +30,14 @@ def parse_pasted_rows(text: str) -> Upload | None:
     saved = StringIO()
     csv.writer(saved).writerows(rows)
     return Upload(NAME, saved.getvalue().encode())
+
+
+def restore_pasted_rows(upload: Upload) -> str:
+    """Return a typed upload as tab-separated text for the form; empty if it is any other file."""
+    restored = StringIO()
+    try:
+        rows = csv.reader(StringIO(upload.file.decode() if upload.name == NAME else ""))
+        csv.writer(restored, delimiter="\t", lineterminator="\n").writerows(rows)
+    except (UnicodeDecodeError, csv.Error):
+        return ""
+    return restored.getvalue()

@@ -38,7 +38,11 @@ def collect_trades(trades: Iterable[IndexedTrade], role: Role) -> RecentTrades:
 
 
 def find_duplicate(trade: UploadedTrade, recent: RecentTrades) -> Iterator[Finding]:
-    """Warn if a new trade has the day, counterparty, security, side and quantity of one that was sent."""
+    """Warn if a new trade has the day, counterparty, security, side and quantity of one that was sent.
+
+    The warning decides nothing: two numbers are two trades, as on a link. But the person who uploads may not
+    know what the firm's systems have sent.
+    """
     terms = trade.terms
     for one in recent.get(terms.instrument.isin or "", ()):
         is_alike = (one.trade_date, one.side, one.quantity) == (terms.trade_date, terms.side, trade.quantity)

@@ -27,6 +27,7 @@ from node.workflow.users.second_factor import TotpStore
 from node.workflow.users.user import User
 
 SIGN_IN_PATH = "/sign-in"  # a one-time sign-in link appends its secret to this path
+GUEST_COOKIE = "guest."  # begins the cookie of a guest's session, and outlasts its record
 ADDRESS_SECONDS = 600.0
 NOTICE_SECONDS = 7 * 86_400.0  # a notice may be read after a long weekend
 BROWSER_SECONDS = 90 * 86_400.0
@@ -136,7 +137,7 @@ class PageSessions:
         if entry is None or self._is_quarantined(entry):
             return None
         self._forget(self._begun, self._lasting.idle_seconds)
-        return self._keep(self._begun, entry, way)
+        return self._keep(self._begun, entry, way, GUEST_COOKIE if split_login(name)[1] else "")
 
     def end(self, cookie: str) -> None:
         """End the session that has this cookie."""
@@ -245,9 +246,9 @@ class PageSessions:
         state = read_quarantine(self.data_folder)
         return state is not None and state.blocks_sign_in(entry.person.rights.institution)
 
-    def _keep(self, folder: Path, entry: RosterEntry, way: Way) -> str:
+    def _keep(self, folder: Path, entry: RosterEntry, way: Way, prefix: str = "") -> str:
         """Write a new record and return its secret."""
-        secret, now = secrets.token_urlsafe(32), self._clock()
+        secret, now = prefix + secrets.token_urlsafe(32), self._clock()
         folder.mkdir(mode=0o700, exist_ok=True)
         file = folder / _digest(secret)
         kept = _SessionRecord(person=entry.person.name, mark=entry.mark, at=now, way=way)

@@ -38,7 +38,7 @@ from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import StoreReader
 
 NEW = Capability("new-record", "a protection that needs a new record")
-NINTH = BY_NAME["matching/9"].id
+TENTH = BY_NAME["matching/10"].id
 RELEASE = read_release()
 POLL = 0.05
 
@@ -73,7 +73,7 @@ def is_capable(reader: Node, sp: str) -> bool:
 
 def is_final(scene: Scene, sp: str = "sp1") -> bool:
     """Return whether another member sees all of a node's upgrade. It must see all of it or nothing."""
-    assert is_capable(scene.sp3, sp) == (NINTH in read_state(scene.sp3).installed[sp])
+    assert is_capable(scene.sp3, sp) == (TENTH in read_state(scene.sp3).installed[sp])
     return is_capable(scene.sp3, sp)
 
 
@@ -96,8 +96,8 @@ async def test_only_the_command_announces_what_is_new(scene: Scene):
         view = StoreReader(scene.sp1.settings, scene.sp1.network, connection)
         members = read_node_status(view).members
         with pytest.raises(ActSubmissionError, match="run `yakujo node finalize` first"):
-            _check(view, [ActivateContract(contract=NINTH)])
-        _check(view, [ActivateContract(contract=BY_NAME["matching/8"].id)])
+            _check(view, [ActivateContract(contract=TENTH)])
+        _check(view, [ActivateContract(contract=BY_NAME["matching/9"].id)])
     assert [(one.release, one.is_upgrade_pending) for one in members] == [
         (RELEASE, True),
         *2 * [(RELEASE, False)],
@@ -198,15 +198,15 @@ async def test_a_vote_names_the_members_that_have_yet_to_finalize(scene: Scene):
     with closing(scene.sp3.reading()) as connection:
         view = StoreReader(scene.sp3.settings, scene.sp3.network, connection)
         with pytest.raises(ActSubmissionError, match="upgrade of sp1 and sp2 counts only once it is final"):
-            _check(view, [ActivateContract(contract=NINTH)])
+            _check(view, [ActivateContract(contract=TENTH)])
 
 
 async def test_status_tells_of_a_matching_version_that_the_others_have_voted_in(scene: Scene):
     await upgrade(scene, scene.sp1)
-    await vote(scene, activate(BY_NAME["matching/8"]), "sp2", "sp3")
-    assert read_pending(scene.sp1).new_matching is None
     await vote(scene, activate(BY_NAME["matching/9"]), "sp2", "sp3")
-    assert read_pending(scene.sp1).new_matching.startswith("matching/9")
+    assert read_pending(scene.sp1).new_matching is None
+    await vote(scene, activate(BY_NAME["matching/10"]), "sp2", "sp3")
+    assert read_pending(scene.sp1).new_matching.startswith("matching/10")
 
 
 async def test_an_added_node_holds_its_owner_back_and_then_follows_it(scene: Scene):

@@ -46,12 +46,12 @@ def with_free_ports(nodes: Sequence[Path]) -> dict[int, int]:
     return new
 
 
-def vote_for_new_messages(*members: Path) -> None:
-    """Have running members vote for the newest matching version, if they were founded on too old a one."""
+def vote_for_new_messages(*members: Path, version: str = NEWEST) -> None:
+    """Have running members vote for a matching version, if they were founded on too old a one."""
     if takes_new_messages(load_network(members[0] / "network.toml").contract or ""):
         return
     for one in members:
-        until(lambda one=one: yakujo("propose", "contract", NEWEST, one).returncode == 0)
+        until(lambda one=one: yakujo("propose", "contract", version, one).returncode == 0)
     for one in members:
         until(lambda one=one: "suspended/" not in str(as_data("status", one)["alarms"]))
 

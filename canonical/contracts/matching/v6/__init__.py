@@ -2,6 +2,7 @@
 
 An entry arrives:
     contract, context                   the entry point; the entry's market, clock and rules
+    fund_steps                          a message about one fund of a large block needs only an excerpt
     admission, needless                 who may send what; messages about ended ones
     processing, effects                 apply each message, and collect what it has done
     responses, acceptance, lapses       affirmations and rejections; a broker's acceptance as its
@@ -14,6 +15,7 @@ Its statements join a side:
     repetition                          counts a fund once that a broker confirms twice
 
 Sides become a trade:
+    same_trade                          whether two statements can be one trade, and two prices equal
     pairing                             pairs by reference, else by economics
     lines, line_sets, line_index,       regroup open sides by their equal lines
     line_singles
@@ -52,9 +54,10 @@ All steps use:
     book, side, statement, draft,       the state
     links, figures
     storage                             its stored form; no other module imports versions 1 to 5
+    fund_records                        a large open side is stored fund by fund
     features, earlier                   where the versions differ; what only 6 to 8 run
 
-Each module's docstring specifies its decisions under matching/9, in these words:
+Each module's docstring specifies its decisions under matching/10, in these words:
 
     party, investor   one of the two firms; the asset manager
     statement         a message with figures, or a consent (`statement`)
@@ -68,6 +71,8 @@ Each module's docstring specifies its decisions under matching/9, in these words
 
 Each of these questions has one mechanism. Extend it, and add no second one.
 
+Can two statements without a common link be the same trade?
+    `same_trade` says so, for grouping and for pairing.
 Do an order's blocks fit its execution report?
     `order_totals` compares them, and gives each its share.
 Which changes to an agreed trade are pending?

@@ -24,13 +24,12 @@ from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.line_index import collect_prices
 from canonical.contracts.matching.v6.line_sets import (
     Allocation,
-    collect_keys,
     get_age,
     list_affirmed,
     list_near,
 )
 from canonical.contracts.matching.v6.links import contradict
-from canonical.contracts.matching.v6.pairing import Rank, is_same_deal, rank_pair
+from canonical.contracts.matching.v6.pairing import Rank, rank_pair
 from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_funds
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.running_totals import (
@@ -39,6 +38,7 @@ from canonical.contracts.matching.v6.running_totals import (
     list_affirmed_blocks,
     update_total,
 )
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, allocates_singly, get_price
 from canonical.contracts.matching.v6.statement import Statement
@@ -68,7 +68,7 @@ def join_affirmed(book: Book, context: Context, effects: Effects) -> None:
                 _extend(book, context, effects, agreed, broker, investor)
                 break
             # The allocation differs from what was affirmed before it. It stays open, and holds up no fund.
-            if _completes(agreed, broker, investor) and _matches_together(
+            if _completes(book, agreed, broker, investor) and _matches_together(
                 book, context, agreed, broker, None
             ):
                 _extend(book, context, effects, agreed, broker, None)
@@ -86,7 +86,7 @@ def find_affirmed_lines(book: Book, investor: TradeSide) -> TradeSide | None:
     sides = [one for one in blocks if one.counterpart is None and is_same_deal(one.terms, investor.terms)]
     if not (sides := sides + list_affirmed(book, investor)):
         return None
-    allocation = Allocation(investor)
+    allocation = Allocation(book, investor)
     best = max(sorted(sides, key=get_age), key=allocation.rate)
     return best if allocation.rate(best) else None
 
@@ -120,11 +120,12 @@ def _separate_prices(book: Book, side: TradeSide) -> None:
             book.split_off(side, *statements)
 
 
-def _completes(agreed: TradeSide, broker: TradeSide | None, investor: TradeSide | None) -> bool:
+def _completes(book: Book, agreed: TradeSide, broker: TradeSide | None, investor: TradeSide | None) -> bool:
     """Return whether further confirmations of an agreed trade's slice give it all lines of an allocation."""
     if broker is None or investor is None or not broker.lines or not _is_one_slice(agreed, broker):
         return False
-    return collect_keys((*agreed.lines, *broker.lines)) == Allocation(investor).needed
+    allocation = Allocation(book, investor)
+    return allocation.read_keys((*agreed.lines, *broker.lines)) == allocation.needed
 
 
 def _is_one_slice(*sides: TradeSide) -> bool:
@@ -147,7 +148,7 @@ def _iter_agreed(book: Book, broker: TradeSide | None, investor: TradeSide | Non
             if _is_one_slice(agreed, side):
                 yield agreed
         # A trade has the id of its earlier side, and an agreed one must keep it.
-        elif get_age(agreed) < get_age(investor) and Allocation(investor).has(collect_keys(agreed.lines)):
+        elif get_age(agreed) < get_age(investor) and Allocation(book, investor).has(agreed.lines):
             yield agreed
 
 
@@ -168,7 +169,7 @@ def _leave_other_block(book: Book, new: TradeSide) -> None:
         return
     if (other and not other.lines) or find_affirmed_lines(book, new) is None:
         return
-    if other and (rank_pair(new, other) is Rank.BLOCK or _shares_line(new, other)):
+    if other and (rank_pair(new, other) is Rank.BLOCK or Allocation(book, new).needs_any(other.lines)):
         return
     book.unpair(new)
     new.candidates = ()
@@ -176,19 +177,15 @@ def _leave_other_block(book: Book, new: TradeSide) -> None:
         one.candidates = tuple(name for name in one.candidates if name != new.id)
 
 
-def _shares_line(investor: TradeSide, broker: TradeSide) -> bool:
-    return not Allocation(investor).needed.isdisjoint(collect_keys(broker.lines))
-
-
 def _merge_allocations(book: Book, new: TradeSide) -> None:
     """Add to a new allocation the unpaired ones with which it has exactly the lines of an affirmed trade."""
     blocks = list_affirmed_blocks(book, new) if allocates_singly(new.headers) else []
     for agreed in (*list_affirmed(book, new), *blocks):
-        left, pieces = set(collect_keys(agreed.lines)), list[TradeSide]()
+        left, pieces = agreed.lines, list[TradeSide]()
         for one in dict.fromkeys((new, *list_near(book, agreed, Role.INVESTOR))):
             is_free = one.counterpart is None and not one.was_agreed and get_price(one) == get_price(new)
-            if is_free and (keys := Allocation(one).parts.keys()) <= left:
-                left -= keys
+            if is_free and (allocation := Allocation(book, one)).parts.keys() <= allocation.read_keys(left):
+                left = [line for line in left if not allocation.has([line])]
                 pieces.append(one)
         if not left and new in pieces:
             for one in pieces[1:]:

@@ -66,6 +66,8 @@ from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.problems import Rule
 from canonical.rules import Rules
+from canonical.rules.reading import read_rules
+from canonical.rules.tolerance import EXACT, Tolerance
 from canonical.rules.versions import RulesOn, rules_before
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import Terms
@@ -83,7 +85,7 @@ class Book:
     """Reads each side once, and writes the changed ones in `close`.
 
     sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
-    version, rules, position: those of the entry that is applied, if any.
+    version, rules, position: those of the entry that is applied, if any. The rest is as in `Context`.
     """
 
     def __init__(
@@ -94,7 +96,11 @@ class Book:
         version: int = 6,
         rules: RulesOn | None = None,
         position: int = 0,
+        *,
+        is_in_tokyo: bool = False,
+        omitted: Mapping[str, Decimal] | None = None,
     ) -> None:
+        self._is_in_tokyo, self._omitted = is_in_tokyo, omitted or {}
         self.state, self.broker, self.investor = state, broker, investor
         self._version, self._rules, self._position, self._split = version, rules, position, 0
         self.relationship = f"{broker}/{investor}"
@@ -149,6 +155,12 @@ class Book:
         assert self._rules is not None, "rules are read only while an entry is applied"
         return self._rules.on(terms.trade_date)
 
+    def get_price_tolerance(self, terms: Terms, currency: str) -> Tolerance:
+        """Return the tolerance within which pairing takes two prices for equal: that of a fund's price."""
+        if not self.has(Feature.SAME_TRADE):
+            return EXACT
+        return read_rules(self.get_rules(terms), currency, is_in_tokyo=self._is_in_tokyo).compare.fund.price
+
     def fits_average(
         self, terms: Terms, executed: Values, booked: Values, side: TradeSide | None = None
     ) -> bool:
@@ -163,7 +175,11 @@ class Book:
             return None
         if name not in self.sides:
             stored = self.state.get(side_key(name), StoredSide)
-            self.sides[name] = TradeSide(self.state, stored, self._read_phase(stored)) if stored else None
+            side = self.sides[name] = (
+                TradeSide(self.state, stored, self._read_phase(stored)) if stored else None
+            )
+            if side is not None and name in self._omitted:
+                side.omitted = self._omitted[name]
         return self.sides[name]
 
     def _read_phase(self, stored: StoredSide) -> Phase:
@@ -434,12 +450,18 @@ class Book:
             is_named = any(one.funds > 1 for one in side.headers) and filter_orders(side.links)
             listed = {} if side.is_locked or is_named else self._index.at_any(self._get_keys(side).by_price)
             is_crowded = len(listed) >= LISTED_MAX
-            enter_side(self.state, side, self.find(side.counterpart), is_crowded=is_crowded)
+            self._enter(side, is_crowded=is_crowded)
             if is_crowded:
                 for card in self._read_cards(dict(islice(listed.items(), 1))):  # the next one to be dropped
                     if card.standing != Standing.AGREED:
-                        oldest = self.get(card.half)
-                        enter_side(self.state, oldest, self.find(oldest.counterpart), is_crowded=True)
+                        self._enter(self.get(card.half), is_crowded=True)
+
+    def _enter(self, side: TradeSide, *, is_crowded: bool) -> None:
+        by_deal = self.has(Feature.SAME_TRADE) and bool(side.headers)
+        # Single confirmations and allocations of several funds pair at any price, so that a break shows.
+        if by_deal and side.block and (side.role is Role.BROKER or side.headers[0].funds == 1):
+            by_deal = self.get_price_tolerance(side.terms, side.currency).allows_deviation
+        enter_side(self.state, side, self.find(side.counterpart), is_crowded=is_crowded, by_deal=by_deal)
 
     def write_cards(self, sides: Iterable[TradeSide]) -> None:
         """Bring some sides' entries in the indexes up to date, and write the changed indexes."""

@@ -52,7 +52,7 @@ from canonical.identifiers import FundAccount
 from canonical.message import Kind, Role
 from canonical.problems import Problem
 from canonical.result import BlockState, Difference, FundState, Status, TradeStatus, Waiting
-from canonical.rules import Resolution
+from canonical.rules import Resolution, Rules
 from canonical.rules.compared import NUMBERS, TOTAL_FIELDS
 from canonical.source import Source
 from canonical.trade import OrderFormat
@@ -98,6 +98,13 @@ def is_unanswered(sides: Sequence[TradeSide]) -> bool:
     )
 
 
+def uses_calculation(rules: Rules) -> bool:
+    """Return whether the shared calculation takes part in a comparison."""
+    agreeing, compare = rules.agreeing, rules.compare
+    may_hold = any(one.rests_on_calculation for one in (compare.block, compare.fund, compare.total))
+    return bool(may_hold or agreeing.auto_affirm or agreeing.confirm_by_calculation)
+
+
 class _Comparer:
     """One comparison. broker: its position, with the parts that the calculation or an acceptance gives."""
 
@@ -108,10 +115,9 @@ class _Comparer:
         self.calculated: Parts = {}
         self.formats, self.part_rules = OrderFormats(trade), read_part_rules(trade)
         self.problems: tuple[Problem, ...] = ()
-        agreeing, compare = self.rules.agreeing, self.rules.compare
+        compare = self.rules.compare
         self.unaffirmable: tuple[Problem, ...] = ()
-        may_hold = any(one.rests_on_calculation for one in (compare.block, compare.fund, compare.total))
-        if may_hold or agreeing.auto_affirm or agreeing.confirm_by_calculation:
+        if uses_calculation(self.rules):
             self._calculate()
         if accepted := derive_accepted_parts(trade):
             parts = accepted | self.broker.parts

@@ -44,10 +44,10 @@ from canonical.contracts.matching.v6.kept_rules import consent_by_calculation, m
 from canonical.contracts.matching.v6.links import ORDER_LINKS
 from canonical.contracts.matching.v6.order_formats import OrderFormats, with_order_format
 from canonical.contracts.matching.v6.order_totals import awaits_total
-from canonical.contracts.matching.v6.pairing import name_securities
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
 from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
+from canonical.contracts.matching.v6.same_trade import name_securities
 from canonical.contracts.matching.v6.side import TradeSide, resize_block
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, collect_accounts

@@ -27,8 +27,8 @@ from canonical.amounts import Price, plain, total
 from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import PAID_AMOUNT, parse_price
 from canonical.contracts.matching.v6.order_totals import check_total
-from canonical.contracts.matching.v6.pairing import name_securities
 from canonical.contracts.matching.v6.parts import get_either
+from canonical.contracts.matching.v6.same_trade import name_securities
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import CONSENT_KINDS, Reason
 from canonical.contracts.matching.v6.trade import Trade

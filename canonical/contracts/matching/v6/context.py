@@ -3,9 +3,10 @@
 A trade's market is that of `terms.market_country`, which the sender's node sets, or else that of its ISIN.
 """
 
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, time
+from decimal import Decimal
 from typing import Any, Final
 
 from canonical.calendar import Calendar
@@ -32,6 +33,7 @@ class Context:
     """An entry with its relationship's rules, the version's id, and the market of its trade, if any.
 
     version: the number of the matching version, which selects the `features`.
+    omitted: by side, the quantity of the funds that an excerpt of its trade leaves out (`fund_steps`).
     """
 
     entry: Entry
@@ -39,12 +41,17 @@ class Context:
     contract: str
     market: Market | None = None
     version: int = 6
+    omitted: Mapping[str, Decimal] = field(default_factory=dict)
 
     @property
     def local_time(self) -> datetime:
         """The ledger's time on the market's clock, or else on the network's."""
         moment = self.market.on_its_clock(self.entry.time) if self.market else self.entry.time
         return moment.replace(tzinfo=None)
+
+    @property
+    def _is_in_tokyo(self) -> bool:
+        return self.entry.time.utcoffset() == TOKYO_OFFSET
 
     def get_rules(self, trade_date: date, currency: str | None = None, position: int | None = None) -> Rules:
         """Return the rules of a trade date in this market, as they are read for a trade's currency.
@@ -53,7 +60,7 @@ class Context:
         """
         rules = _select_version(rules_before(self.rules, position), self.market, trade_date)
         if currency is not None:
-            rules = read_rules(rules, currency, is_in_tokyo=self.entry.time.utcoffset() == TOKYO_OFFSET)
+            rules = read_rules(rules, currency, is_in_tokyo=self._is_in_tokyo)
         if self.version < FIRST_VERSION[Feature.FEE_TOLERANCE]:
             rules = without_fee_tolerance(rules)
         calendars = select_deadline_calendars(self.version, self.entry.calendars)
@@ -69,6 +76,8 @@ class Context:
             self.version,
             self.rules,
             self.entry.position,
+            is_in_tokyo=self._is_in_tokyo,
+            omitted=self.omitted,
         )
 
     def identify(self, subject: str) -> dict[str, Any]:

@@ -28,7 +28,9 @@ from canonical.contracts.matching.v6.earlier.requests import RequestHandler
 from canonical.contracts.matching.v6.earlier.single_funds import merge_by_funds
 from canonical.contracts.matching.v6.effects import Effects
 from canonical.contracts.matching.v6.equal_books import EqualBooksHandler
-from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.features import FIRST_VERSION, Feature
+from canonical.contracts.matching.v6.fund_records import WholeView
+from canonical.contracts.matching.v6.fund_steps import decide_one_fund
 from canonical.contracts.matching.v6.lapses import lapse_after_pairing, restore_affirmations
 from canonical.contracts.matching.v6.late_allocations import rejoin_allocations
 from canonical.contracts.matching.v6.lines import pair_by_lines
@@ -81,15 +83,23 @@ def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
 
 def apply_version(version: int, view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
     """Apply one entry with the features of matching/6 or a later version."""
-    context = Context(entry, rules, contract, version=version)
-    book = context.open_book(view)
+    context, whole = Context(entry, rules, contract, version=version), WholeView(view)
+    by_fund = version >= FIRST_VERSION[Feature.FUND_RECORDS]
+    with contract_arithmetic():
+        if by_fund and (decision := decide_one_fund(view, context, _apply_entry)) is not None:
+            return decision
+        decision = _apply_entry(whole, context)
+        return Decision(whole.store(decision.changes, by_fund=by_fund), decision.outcomes)
+
+
+def _apply_entry(view: View, context: Context) -> Decision:
+    book, entry = context.open_book(view), context.entry
     try:
-        with contract_arithmetic():
-            if is_rematch(context):
-                return rematch(book, context, _match_touched, _LIMITS)
-            if _is_reminder(entry):
-                return remind(book, context)
-            return _decide(book, replace(context, market=find_market(book, entry)))
+        if is_rematch(context):
+            return rematch(book, context, _match_touched, _LIMITS)
+        if _is_reminder(entry):
+            return remind(book, context)
+        return _decide(book, replace(context, market=find_market(book, entry)))
     except RejectedError as error:
         return _build_rejection(context, error.problems)
     except ValidationError as error:

@@ -20,11 +20,12 @@ from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.draft import Parts, collect_parts
 from canonical.contracts.matching.v6.draft_proofs import is_same_block
+from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.line_index import ListingReason, read_listed
 from canonical.contracts.matching.v6.line_sets import get_age, list_singles
 from canonical.contracts.matching.v6.links import is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import NEAR_MAX, LinksByKind, Values, group_links, price_keys
@@ -47,7 +48,8 @@ def list_completing(
     search.add_lines()
     if search.add_blocks():
         search.add_lines()
-    broker, investor = (collect_parts(search.stated[role]) for role in (Role.BROKER, Role.INVESTOR))
+    broker = search.read_parts(Role.BROKER, search.stated[Role.BROKER])
+    investor = collect_parts(search.stated[Role.INVESTOR])
     # A broker that leaves its funds to the rules has no lines to compare.
     return search.pieces if broker == investor or not broker else []
 
@@ -60,6 +62,26 @@ class _Search:
         self._blocks = {side.role: side.block for side in applied}
         self.stated = {side.role: list(side.statements) for side in applied}
         self.pieces = list[TradeSide]()
+
+    def read_parts(self, role: Role, statements: Sequence[Statement]) -> Parts:
+        """Return a firm's parts. One within the price tolerance of the counterparty's is given as that."""
+        parts, trade = collect_parts(statements), self._agreed[Role.BROKER]
+        tolerance = self._book.get_price_tolerance(trade.terms, trade.currency)
+        if not tolerance.allows_deviation:
+            return parts
+        theirs, prices = (
+            collect_parts(self.stated.get(COUNTERPARTY[role], ())),
+            dict[tuple[str, str], list[str]](),
+        )
+        for account, quantity, price in sorted(theirs - parts, key=str):
+            prices.setdefault((account, quantity), []).extend(filter(None, [price]))
+
+        def choose(own: str, others: Sequence[str]) -> str:
+            pairs = ((one, (own, one) if role is Role.BROKER else (one, own)) for one in others)
+            return next((one for one, pair in pairs if is_within(tolerance, *pair)), own)
+
+        near = ((*one[:2], one[2] and choose(one[2], prices.get(one[:2], ()))) for one in parts - theirs)
+        return (parts & theirs).union(near)
 
     def add_allocation(self) -> bool:
         """Give an only affirmed trade the oldest open allocation with one of its lines, if there is one."""
@@ -83,12 +105,12 @@ class _Search:
     def _add_missing(self, role: Role) -> bool:
         """Give a firm the pieces with lines that only the counterparty has. Return whether there were any."""
         theirs, count = self.stated[COUNTERPARTY[role]], len(self.pieces)
-        own = collect_parts(self.stated[role])
+        own = self.read_parts(role, self.stated[role])
         if not (missing := collect_parts(theirs) - own):
             return False
         for side in self._list_open(role, [one for one in theirs if collect_parts([one]) & missing]):
             for statements in _iter_groups(side):
-                parts = collect_parts(statements)
+                parts = self.read_parts(role, statements)
                 if parts & missing and parts.isdisjoint(own) and self._is_free(side, parts):
                     self._take(side, statements)
                     own |= parts
@@ -156,6 +178,8 @@ class _Search:
             keys += price_keys(book.relationship, terms, price)
             for reason in (ListingReason.BLOCKLESS, ListingReason.FUNDS, ListingReason.BLOCKS):
                 names += (one.id for one in islice(read_listed(book.state, trade, reason, price), NEAR_MAX))
+        if book.get_price_tolerance(terms, trade.currency).allows_deviation:
+            names += (one.id for one in read_listed(book.state, trade, ListingReason.DEAL, ""))
         cards = (one for one in book.look_up(keys, NEAR_MAX) if one.role == role)
         names += (one.half for one in cards if not self._is_other_order(one.names))
         sides = (one for one in map(book.find, dict.fromkeys(names)) if one and one.role is role)

@@ -30,10 +30,10 @@ from canonical.contracts.matching.v6.line_index import ListingReason, read_liste
 from canonical.contracts.matching.v6.line_sets import get_age
 from canonical.contracts.matching.v6.links import ORDER_LINKS, is_other_order, list_shared_kinds
 from canonical.contracts.matching.v6.order_totals import find_share
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.pending import list_requests
 from canonical.contracts.matching.v6.repetition import is_reported
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import is_confirmed_singly
 from canonical.contracts.matching.v6.statement import Statement

@@ -30,9 +30,9 @@ from canonical.contracts.matching.v6.draft_gaps import (
     list_open,
 )
 from canonical.contracts.matching.v6.links import ORDER_LINKS, is_other_order, list_shared_kinds
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import Request, list_agreed_sides, list_requests, list_withdrawn
 from canonical.contracts.matching.v6.repetition import is_reported
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement, collect_accounts
 from canonical.contracts.matching.v6.storage import Values, group_links

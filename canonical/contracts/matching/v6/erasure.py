@@ -6,6 +6,7 @@ from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import Register, find_role
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.draft import unlist_changing
+from canonical.contracts.matching.v6.fund_records import WholeView
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.line_index import strike_side
 from canonical.contracts.matching.v6.order_totals import list_sharing
@@ -54,7 +55,7 @@ def list_sides(view: View, submission: Submission) -> tuple[str, ...]:
 
 def erase_sides(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
     """Return the changes that erase some sides; None deletes a record. Their references are free again."""
-    state, books = Working(view), dict[tuple[str, str], Book]()
+    state, books = Working(whole := WholeView(view)), dict[tuple[str, str], Book]()
     for name in dict.fromkeys(names):
         if (stored := state.get(side_key(name), StoredSide)) is not None:
             parties = (stored.broker, stored.investor)
@@ -67,7 +68,7 @@ def erase_sides(view: View, names: tuple[str, ...]) -> dict[str, Canonical | Non
         discard(state, history_key(name), revision_key(name), rules_key(name))
     for book in books.values():
         book.close(None)
-    return state.changes
+    return whole.store(state.changes, by_fund=False)
 
 
 def extend_erasure(earlier: Erase) -> Erase:
@@ -101,11 +102,13 @@ def extend_matching(earlier: Apply) -> Apply:
 
 
 def update_price_index(view: View, changes: Mapping[str, Canonical | None]) -> dict[str, Canonical | None]:
-    """Extend changes that version 1's code has made, which knows nothing of the index by price."""
+    """Extend changes that version 1's code has made, which knows nothing of the later indexes."""
     state = Working(lambda key: changes[key] if key in changes else view(key))
     for stored in (one for one in changes.values() if isinstance(one, StoredSide)):
         book = Book(state, stored.broker, stored.investor)
-        book.write_cards([book.get(stored.id)])
+        book.write_cards([side := book.get(stored.id)])
+        if side.is_locked and side.block is not None:
+            strike_side(state, side)
     return {**changes, **state.changes}
 
 

@@ -45,6 +45,8 @@ class Feature(Enum):
     COMBINED_AVERAGE = auto()
     FEE_TOLERANCE = auto()
     EQUAL_BOOKS = auto()
+    SAME_TRADE = auto()
+    FUND_RECORDS = auto()
 
 
 FIRST_VERSION: Final = {
@@ -111,6 +113,10 @@ FIRST_VERSION: Final = {
     Feature.FEE_TOLERANCE: 8,
     # A message joins a trade only by a reference or by equal figures, and a consent equals the same message.
     Feature.EQUAL_BOOKS: 9,
+    # Prices within the tolerance pair, and only a citation or a repetition joins an agreed trade.
+    Feature.SAME_TRADE: 10,
+    # A large block's single confirmations have their own records, and are decided one by one.
+    Feature.FUND_RECORDS: 10,
 }
 """The first version with each feature."""
 

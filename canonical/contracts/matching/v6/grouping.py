@@ -34,12 +34,23 @@ from canonical.contracts.matching.v6.links import (
     filter_orders,
     is_comparable,
     list_possible_orders,
+    list_shared_kinds,
     name_orders,
 )
+from canonical.contracts.matching.v6.order_totals import find_share
 from canonical.contracts.matching.v6.orders import is_only_reported
-from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
+from canonical.contracts.matching.v6.pairing import break_tie
 from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.repetition import repeats_singles
+from canonical.contracts.matching.v6.same_trade import (
+    Outline,
+    Sameness,
+    collect_funds,
+    compare_outlines,
+    is_paired_by_chance,
+    is_same_deal,
+    outline_side,
+)
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement, collect_accounts, list_funds
@@ -115,7 +126,8 @@ class SideSearch:
         # The side's earlier messages may cite an earlier version of the block that it is paired with.
         if self.book.has(Feature.EQUAL_BOOKS):
             given = {kind: one for kind, one in given.items() if kind != OWN_BLOCK[COUNTERPARTY[author]]}
-        return [one for one in paired if one and not contradict(given, one.names) and self._is_lacking(one)]
+        found = (one for one in paired if one and not contradict(given, one.names) and self._is_lacking(one))
+        return [one for one in found if not is_paired_by_chance(self.book, one)]
 
     def _list_named(self, role: Role) -> list[TradeSide]:
         links = (encode_link(OWN_BLOCK[role], one) for one in sorted(self.given.get(OWN_BLOCK[role], ())))
@@ -246,12 +258,44 @@ class SideSearch:
         book, header = self.book, self.statement.header
         cards = book.look_up(book.build_keys((), header.terms, header.block))
         cards = self._add_slices(cards, {}, header.block) if header.block else cards
-        found = break_tie(self._keep_fitting(self._list_own(cards)), lambda one: not one.is_locked)
+        own = filter(self._joins_uncited, self._keep_fitting(self._list_own(cards)))
+        found = break_tie(list(own), lambda one: not one.is_locked)
         if not found:
             theirs = (card for card in cards if card.other_lacks_block and card.role != header.source.author)
             paired = (book.find(book.get(card.half).counterpart) for card in theirs)
             found = self._keep_fitting(one for one in paired if one and not contradict(self.given, one.names))
+            found = list(filter(self._joins_uncited, found))
         return found if len(found) == 1 else []
+
+    def _joins_uncited(self, side: TradeSide) -> bool:
+        """Return whether the statement may join a side with which it has only figures in common."""
+        if not self.book.has(Feature.SAME_TRADE):
+            return True
+        new, outlines = self._outline(), [outline_side(one) for one in self.book.list_pair(side)]
+        sameness = min(compare_outlines(self.book, new, one) for one in outlines)
+        # An agreed trade would reject whatever does not repeat it, and another order is another trade.
+        if side.is_locked:
+            return sameness is Sameness.SAME and not self._names_other_order(side)
+        # Only a total pairs the side with the allocation that this statement equals.
+        if (
+            side.block is None
+            and compare_outlines(self.book, outlines[0], outlines[-1]) is Sameness.OTHER_TRADE
+        ):
+            return False
+        # Funds at another price would be confirmed twice, whereas a notice at another price shows a break.
+        return sameness >= (Sameness.SAME if new.funds else Sameness.OTHER_PRICE)
+
+    def _names_other_order(self, side: TradeSide) -> bool:
+        """Return whether the statement has an order number that neither party has given for a trade."""
+        pair = self.book.list_pair(side)
+        is_shared = any(list_shared_kinds(self.given, one.names) for one in pair)
+        return not is_shared and bool(filter_orders(self.statement.header.links))
+
+    def _outline(self) -> Outline:
+        header = self.statement.header
+        funds = collect_funds(format_line(fund) for one in self.messages for fund in list_funds(one))
+        is_executed = not funds and bool(list_reports([header]))
+        return Outline(header.source.author, header.terms, self.given, self._read_price(), funds, is_executed)
 
     def _list_own(self, cards: list[Card]) -> list[TradeSide]:
         author = self.statement.source.author
@@ -290,12 +334,31 @@ class SideSearch:
 
     def _is_closed(self, side: TradeSide) -> bool:
         """Return whether a trade was agreed without the entry's funds, and no stated block covers them."""
+        if self._has_fund_of_other_block(side):
+            return True
         broker = self.book.find_by_role(side, Role.BROKER) if side.is_locked else None
         if broker is None or not (accounts := collect_accounts(self.messages)).isdisjoint(side.accounts):
             return False
         if broker.block is None and self.statement.lines:
             return True
-        return len(accounts) == 1 and sends_singly(self.book, broker)
+        # A share of the order's report is no block that the broker has stated.
+        shares = (
+            list_reports(broker.headers) if self.book.has(Feature.SAME_TRADE) and find_share(broker) else []
+        )
+        stated = [one for one in broker.headers if one not in shares]
+        return len(accounts) == 1 and sends_singly(self.book, broker, stated)
+
+    def _has_fund_of_other_block(self, side: TradeSide) -> bool:
+        """Return whether equal lines have given a side the entry's fund, under another block's name."""
+        if not self.book.has(Feature.SAME_TRADE) or side.role is not Role.BROKER:
+            return False
+        accounts = collect_accounts(self.messages)
+        if len(accounts) != 1 or LinkKind.BROKER_BLOCK not in self.given or not sends_singly(self.book, side):
+            return False
+        holders = [
+            one for one in side.statements if any(each.account in accounts for each in one.lines.values())
+        ]
+        return bool(holders) and all(contradict(self.given, group_links(one.header.links)) for one in holders)
 
     def _find_equal_notice(self) -> TradeSide | None:
         """Find the broker's side that has reported the same block of the same order already.

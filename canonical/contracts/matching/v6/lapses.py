@@ -14,7 +14,7 @@ from dataclasses import replace
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.lifecycle import Phase
-from canonical.contracts.matching.v6.line_sets import Allocation, collect_keys
+from canonical.contracts.matching.v6.line_sets import Allocation
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
@@ -50,7 +50,7 @@ def restore_affirmations(book: Book) -> None:
         if side.phase is not Phase.OPEN or side.counterpart is None:
             continue
         broker, investor = sorted(book.list_pair(side), key=lambda one: one.role is Role.INVESTOR)
-        if broker.dormant and (restored := list(_iter_restored(book, broker, Allocation(investor)))):
+        if broker.dormant and (restored := list(_iter_restored(book, broker, Allocation(book, investor)))):
             book.add_responses(broker, restored)
             answered = _collect_answered(broker)
             broker.set_dormant([one for one in broker.dormant if not _collect_lines(one) <= answered])
@@ -74,7 +74,7 @@ def _iter_restored(book: Book, broker: TradeSide, allocation: Allocation) -> Ite
             continue
         numbers = [n for n in response.lines if n in stated and (response.answers, n) not in answered]
         answered |= _collect_lines(response)
-        allocated = tuple(n for n in numbers if allocation.has(collect_keys([stated[n]])))
+        allocated = tuple(n for n in numbers if allocation.has([stated[n]]))
         if response.agreed and allocated:
             yield response.model_copy(update={"lines": allocated})
 

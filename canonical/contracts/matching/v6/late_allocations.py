@@ -14,7 +14,7 @@ from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.lifecycle import Phase
-from canonical.contracts.matching.v6.line_sets import Allocation, collect_keys, get_age
+from canonical.contracts.matching.v6.line_sets import Allocation, get_age
 from canonical.contracts.matching.v6.lines import pair_by_lines
 from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import Rank, pair_sides, rank_pair
@@ -48,18 +48,19 @@ def _is_unconfirmed(book: Book, side: TradeSide) -> bool:
     if side.role is not Role.INVESTOR or side.is_locked or side.was_agreed:
         return False
     broker = book.find(side.counterpart)
-    return bool(side.lines) if broker is None else only_resembles(broker, side)
+    return bool(side.lines) if broker is None else only_resembles(book, broker, side)
 
 
-def only_resembles(broker: TradeSide, investor: TradeSide) -> bool:
+def only_resembles(book: Book, broker: TradeSide, investor: TradeSide) -> bool:
     """Return whether confirmations neither cite an allocation, nor have one of its lines."""
     if rank_pair(broker, investor) is Rank.BLOCK or broker.was_agreed or not broker.lines:
         return False
-    return Allocation(investor).parts.keys().isdisjoint(collect_keys(broker.lines))
+    allocation = Allocation(book, investor)
+    return allocation.parts.keys().isdisjoint(allocation.read_keys(broker.lines))
 
 
 def _matches(book: Book, context: Context, broker: TradeSide, investor: TradeSide) -> bool:
-    if broker.phase is not Phase.AGREED or not Allocation(investor).rate(broker):
+    if broker.phase is not Phase.AGREED or not Allocation(book, investor).rate(broker):
         return False
     return compare_trade(Trade(book, context, broker, investor)).status is TradeStatus.MATCH_AGREED
 

@@ -15,6 +15,7 @@ from canonical.contracts.matching.v6.links import contradict, filter_orders, fil
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import (
+    NEAR_MAX,
     Line,
     Singles,
     Standing,
@@ -26,7 +27,7 @@ from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.trade import FUNDS_MAX
 
-_FUND: Final = "fund/"
+_FUND, _PRICE = "fund/", "price/"
 _FUNDS_NAMED_MAX: Final = 8
 _EQUALS_MAX: Final = 8
 
@@ -38,15 +39,20 @@ class ListingReason(StrEnum):
     TOTAL = "total"  # it has only those, and no counterpart; listed by their quantity instead of a price
     FUNDS = "funds"  # it is a block of one fund, and the index by price was full
     BLOCKS = "blocks"  # it is a block of several funds, and that index was full or lacks a fund's price
+    DEAL = "deal"  # another price may pair with it; listed without a figure, and only among the latest
 
 
 class Entry(NamedTuple):
-    """A side's index entry, which spares reading most sides. funds: empty if it has too many."""
+    """A side's index entry, which spares reading most sides. funds: empty if it has too many.
+
+    prices: its first ones; only in the list of its deal.
+    """
 
     id: str
     role: str
     is_locked: bool
     funds: frozenset[str]
+    prices: tuple[str, ...] = ()
 
 
 def read_listed(state: Working, side: TradeSide, listing: ListingReason, figure: str) -> Iterator[Entry]:
@@ -62,7 +68,8 @@ def read_listed(state: Working, side: TradeSide, listing: ListingReason, figure:
             role, standing, *words = label.split("\n")
             if not contradict(side.names, group_links(filter_orders(words) + filter_unowned(words))):
                 funds = frozenset(one for one in words if one.startswith(_FUND))
-                yield Entry(name, role, standing == Standing.AGREED, funds)
+                prices = tuple(one.removeprefix(_PRICE) for one in words if one.startswith(_PRICE))
+                yield Entry(name, role, standing == Standing.AGREED, funds, prices)
 
 
 def name_funds(side: TradeSide) -> frozenset[str]:
@@ -70,17 +77,21 @@ def name_funds(side: TradeSide) -> frozenset[str]:
     return frozenset(f"{_FUND}{one.account} {one.figures.quantity}" for one in side.lines)
 
 
-def enter_side(state: Working, side: TradeSide, other: TradeSide | None, *, is_crowded: bool) -> None:
+def enter_side(
+    state: Working, side: TradeSide, other: TradeSide | None, *, is_crowded: bool, by_deal: bool = False
+) -> None:
     """Bring a side's entries up to date. other: its counterpart.
 
     is_crowded: the index by price may soon drop it. Single confirmations stay listed once they are agreed by
-    affirmation, until an allocation joins them.
+    affirmation, until an allocation joins them. by_deal: it may be sought by another price.
     """
     is_awaited = not side.is_locked or (side.block is None and side.counterpart is None)
     if side.block is None and other and list_shared_kinds(side.names, other.names):
         is_awaited = is_awaited and has_extras(side, other)  # otherwise no other allocation may take them
     listed = _read(state, _build_own_key(side))
     places = {_build_key(side, *one): one[1] for one in _list_places(side)} if is_awaited else {}
+    if by_deal and places:
+        places[_build_key(side, ListingReason.DEAL, "")] = ""
     average = side.get_figure("price")
     _relist(
         state, side, [key for key, one in places.items() if is_crowded or key in listed or one != average]
@@ -107,6 +118,11 @@ def has_extras(broker: TradeSide, investor: TradeSide | None) -> bool:
 def collect_prices(lines: Iterable[Line]) -> dict[str, None]:
     """Return the prices that some lines state, as an ordered set."""
     return {price: None for line in lines if (price := get_line_price(line)) is not None}
+
+
+def list_side_prices(side: TradeSide) -> list[str]:
+    """List the prices of a side's lines and of its block, each once."""
+    return list(collect_prices(side.lines) | ({side.block["price"]: None} if side.block else {}))
 
 
 def get_line_price(line: Line) -> str | None:
@@ -160,11 +176,15 @@ def _relist(state: Working, side: TradeSide, keys: Sequence[str]) -> None:
     old, own = _read(state, _build_own_key(side)), f"{side.id}\n"
     for key in (one for one in old if one not in keys):
         _write(state, key, [one for one in _read(state, key) if not one.startswith(own)])
-    entry = own + _describe(side) if keys else ""
+    label = own + _describe(side) if keys else ""
     for key in keys:
+        entry, size = label, FUNDS_MAX
+        if key.endswith(f"/{ListingReason.DEAL}@"):
+            prices = list_side_prices(side)[:_FUNDS_NAMED_MAX]
+            entry, size = "\n".join((label, *(_PRICE + one for one in prices))), NEAR_MAX
         if entry not in (listed := _read(state, key)):
             texts = [entry if one.startswith(own) else one for one in listed]
-            _write(state, key, texts if entry in texts else [*texts, entry][-FUNDS_MAX:])
+            _write(state, key, texts if entry in texts else [*texts, entry][-size:])
     if old != tuple(keys):
         _write(state, _build_own_key(side), keys)
 

@@ -1,27 +1,27 @@
 """Reads a side as a set of lines, and finds the sides that may have equal ones. `lines` pairs by them."""
 
-from collections.abc import Container, Iterable
+from collections.abc import Collection, Container, Iterable, Sequence
 from enum import IntEnum
-from itertools import chain, product
+from functools import cached_property
+from itertools import chain, islice, product
 from typing import NamedTuple
 
+from canonical.contracts.matching.v6.admission import COUNTERPARTY
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
+from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import STEP_OUT
 from canonical.contracts.matching.v6.line_index import (
     ListingReason,
-    collect_prices,
     get_line_price,
+    list_side_prices,
     name_funds,
     read_listed,
 )
 from canonical.contracts.matching.v6.links import contradict
-from canonical.contracts.matching.v6.pairing import (
-    Rank,
-    is_inseparable,
-    is_same_deal,
-    rank_pair,
-)
+from canonical.contracts.matching.v6.pairing import Rank, is_inseparable, rank_pair
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
+from canonical.contracts.matching.v6.same_trade import is_paired_by_chance, is_same_deal, is_same_price
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement
 from canonical.contracts.matching.v6.storage import (
@@ -38,11 +38,15 @@ LineKey = tuple[str, str, str | None]
 
 
 class Fit(IntEnum):
-    """How well confirmations equal an allocation. AMOUNTS: in net amounts and settlement date too."""
+    """How well confirmations equal an allocation.
+
+    NEAR: a price only within the tolerance. AMOUNTS: in net amounts and settlement date too.
+    """
 
     NONE = 0
-    LINES = 1
-    AMOUNTS = 2
+    NEAR = 1
+    LINES = 2
+    AMOUNTS = 3
 
 
 class Single(NamedTuple):
@@ -50,14 +54,18 @@ class Single(NamedTuple):
 
     side: TradeSide
     statement: Statement
-    keys: frozenset[LineKey]
+
+    @property
+    def lines(self) -> Collection[Line]:
+        """Its lines in force."""
+        return self.statement.lines.values()
 
 
 class Allocation:
     """An investor's lines. needed: those that the broker must confirm, as they are not stepped out."""
 
-    def __init__(self, side: TradeSide) -> None:
-        self.side, average = side, side.get_figure("price")
+    def __init__(self, book: Book, side: TradeSide) -> None:
+        self._book, self.side, average = book, side, side.get_figure("price")
         parts = flatten(derive_parts(side.statements))
         self.parts = {(one.account, one.figures.quantity, one.price or average): one for one in parts}
         self.needed = {
@@ -66,25 +74,68 @@ class Allocation:
             if not any(STEP_OUT in figures.names for figures in (one.figures, one.allocation) if figures)
         }
 
-    def has(self, keys: Iterable[LineKey]) -> bool:
-        """Return whether it has all of some lines."""
-        return all(key in self.parts for key in keys)
+    def find_counterpart(self) -> TradeSide | None:
+        """Return its counterpart, unless only a total pairs the two and they have no line in common."""
+        own = self._book.find(self.side.counterpart)
+        return None if own and is_paired_by_chance(self._book, own) and not self.needs_any(own.lines) else own
+
+    def read_keys(self, lines: Iterable[Line]) -> frozenset[LineKey]:
+        """Return the keys of confirmed lines. One that equals an allocated line has the key of that."""
+        return frozenset(map(self._read_key, lines))
+
+    def _read_key(self, line: Line) -> LineKey:
+        key = _get_key(line)
+        if key in self.parts or key[2] is None or not self._book.has(Feature.SAME_TRADE):
+            return key
+        for own in self._by_fund.get(key[:2], ()):
+            allocated = {**(self.side.block or {}), **self.parts[own].figures.values}
+            if own[2] and is_same_price(self._book, self.side.terms, line.figures.values, allocated):
+                return own
+        return key
+
+    @cached_property
+    def _by_fund(self) -> dict[tuple[str, str], list[LineKey]]:
+        found: dict[tuple[str, str], list[LineKey]] = {}
+        for key in self.parts:
+            found.setdefault(key[:2], []).append(key)
+        return found
+
+    def has(self, lines: Iterable[Line]) -> bool:
+        """Return whether it has all of some confirmed lines."""
+        return self.parts.keys() >= self.read_keys(lines)
+
+    def lacks(self, lines: Sequence[Line]) -> bool:
+        """Return whether it has some lines, and its counterpart has confirmed none of them."""
+        own = self._book.find(self.side.counterpart)
+        return self.has(lines) and (
+            own is None or self.read_keys(lines).isdisjoint(self.read_keys(own.lines))
+        )
+
+    def needs_any(self, lines: Iterable[Line]) -> bool:
+        """Return whether it has one of some confirmed lines, which is not stepped out."""
+        return not self.needed.isdisjoint(self.read_keys(lines))
+
+    def has_exactly(self, lines: Iterable[Line]) -> bool:
+        """Return whether it has all of some confirmed lines, and at their very prices."""
+        return self.parts.keys() >= collect_keys(lines)
 
     def rate(self, broker: TradeSide | None) -> Fit:
         """Rate all confirmations of a side."""
-        keys = collect_keys(broker.lines) if broker else frozenset[LineKey]()
-        if broker is None or not (keys and keys >= self.needed and self.has(keys)):
+        lines = broker.lines if broker else []
+        if broker is None or not (lines and self.parts.keys() >= self.read_keys(lines) >= self.needed):
             return Fit.NONE
-        return Fit.AMOUNTS if all(map(self.has_amounts_of, broker.statements)) else Fit.LINES
+        return min(map(self.rate_statement, broker.statements))
 
-    def has_amounts_of(self, statement: Statement) -> bool:
-        """Return whether it contradicts neither net amounts nor date of a statement whose lines it has."""
-        nets = (
-            (self.parts[_get_key(one)].figures.values, one.figures.values) for one in statement.lines.values()
-        )
-        return statement.header.terms.settlement_date == self.side.terms.settlement_date and all(
+    def rate_statement(self, statement: Statement) -> Fit:
+        """Rate a statement whose lines it has."""
+        lines = statement.lines.values()
+        if not self.has_exactly(lines):
+            return Fit.NEAR
+        nets = ((self.parts[_get_key(one)].figures.values, one.figures.values) for one in lines)
+        has_amounts = statement.header.terms.settlement_date == self.side.terms.settlement_date and all(
             ours.get("net", theirs.get("net")) == theirs.get("net") for ours, theirs in nets
         )
+        return Fit.AMOUNTS if has_amounts else Fit.LINES
 
 
 def collect_keys(lines: Iterable[Line]) -> frozenset[LineKey]:
@@ -98,7 +149,7 @@ def _get_key(line: Line) -> LineKey:
 
 def list_near(book: Book, side: TradeSide, role: Role) -> list[TradeSide]:
     """List the counterparty's open sides at a side's prices that name no other order, oldest first."""
-    prices, listings = _collect_side_prices(side), _choose_listings(side, role)
+    prices, listings = _collect_equal_prices(book, side, role), _choose_listings(side, role)
     # The index of prices has only the latest sides, and only by the price of their block.
     cards = book.look_up(key for price in prices for key in price_keys(book.relationship, side.terms, price))
     names = [
@@ -138,10 +189,32 @@ def _search_listings(
     return [entry.id for entry in entries if not entry.funds or not own_funds.isdisjoint(entry.funds)]
 
 
+def list_by_funds(book: Book, side: TradeSide) -> list[TradeSide]:
+    """List the counterparty's latest open sides of a side's deal that may share a fund, at any price."""
+    role = COUNTERPARTY[side.role]
+    names = _search_listings(book, side, role, [(ListingReason.DEAL, "")])
+    near = _read_sides(book, side, names, role)
+    return [other for other in near if not other.is_locked and not contradict(side.names, other.names)]
+
+
+def list_loose_singles(book: Book, investor: TradeSide, changed: TradeSide) -> list[Single]:
+    """List the unpaired and unanswered single confirmations that may have an allocation's funds."""
+    seeds = (one for one in (changed, *list_by_funds(book, investor)) if not (one.block or one.counterpart))
+    prices = dict.fromkeys(price for one in seeds for price in list_side_prices(one))
+    names = _search_listings(book, investor, Role.BROKER, product([ListingReason.BLOCKLESS], prices))
+    return [
+        single
+        for one in _read_sides(book, investor, names, Role.BROKER)
+        if not (one.block or one.counterpart or one.responses or contradict(investor.names, one.names))
+        for single in list_singles(one)
+    ]
+
+
 def list_affirmed(book: Book, side: TradeSide) -> list[TradeSide]:
     """List the trades of single confirmations at a side's prices that are agreed by affirmation alone."""
     listed = (
-        read_listed(book.state, side, ListingReason.BLOCKLESS, one) for one in _collect_side_prices(side)
+        read_listed(book.state, side, ListingReason.BLOCKLESS, one)
+        for one in _collect_equal_prices(book, side, Role.BROKER)
     )
     if not (entries := [one for one in chain.from_iterable(listed) if one.is_locked]):
         return []
@@ -155,8 +228,27 @@ def list_affirmed(book: Book, side: TradeSide) -> list[TradeSide]:
     return [one for one in found if not contradict(side.names, one.names)]
 
 
-def _collect_side_prices(side: TradeSide) -> dict[str, None]:
-    return collect_prices(side.lines) | ({side.block["price"]: None} if side.block else {})
+def _collect_equal_prices(book: Book, side: TradeSide, role: Role) -> dict[str, None]:
+    """Return a side's prices, and then those of a party's listed sides that are within their tolerance."""
+    own = dict.fromkeys(list_side_prices(side))
+    if not own or not (tolerance := book.get_price_tolerance(side.terms, side.currency)).allows_deviation:
+        return own
+    listed = (one for one in read_listed(book.state, side, ListingReason.DEAL, "") if one.role == role)
+    others = dict.fromkeys(price for one in listed for price in one.prices)
+    # The changed sides are not listed yet, nor are confirmations from before the vote for `SAME_TRADE`.
+    lines = side.lines[:1] if role is Role.BROKER else []
+    alone = (
+        one.id
+        for line in lines
+        for one in read_listed(book.state, side, ListingReason.TOTAL, line.figures.quantity)
+    )
+    for one in _read_sides(book, side, islice(alone, LISTED_MAX), role):
+        others |= dict.fromkeys(list_side_prices(one))
+
+    def is_equal(ours: str, theirs: str) -> bool:
+        return is_within(tolerance, *((theirs, ours) if role is Role.BROKER else (ours, theirs)))
+
+    return own | {theirs: None for ours, theirs in product(own, others) if is_equal(ours, theirs)}
 
 
 def _read_sides(book: Book, side: TradeSide, names: Iterable[str], role: Role) -> list[TradeSide]:
@@ -183,7 +275,7 @@ def list_singles(side: TradeSide, destination: Container[str] = ()) -> list[Sing
     ):
         return []
     return [
-        Single(side, one, collect_keys(one.lines.values()))
+        Single(side, one)
         for one in side.statements
         if one.is_single and one.lines and not _names_block(one, destination)
     ]

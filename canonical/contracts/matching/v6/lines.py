@@ -42,29 +42,29 @@ from canonical.contracts.matching.v6.line_index import (
 from canonical.contracts.matching.v6.line_sets import (
     Allocation,
     Fit,
-    collect_keys,
     get_age,
     list_near,
     may_leave,
     switch_pair,
 )
-from canonical.contracts.matching.v6.line_singles import take_singles
+from canonical.contracts.matching.v6.line_singles import pair_at_other_price, take_singles
 from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.orders import books_report
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
-    is_same_deal,
     iter_open_counterparts,
     pair_sides,
     rank_pair,
     renames_trade,
 )
 from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import (
     allocates_singly,
     get_price,
+    has_same_price,
     merge_sides,
     sends_singly,
 )
@@ -89,6 +89,9 @@ def pair_by_lines(book: Book) -> None:
         pair_sides(book)  # the sides that are left over
     for side in book.list_touched():
         _pair_by_total(book, side)
+    for side in book.list_touched() if book.has(Feature.SAME_TRADE) else ():
+        if _is_open(book, side) and not side.candidates:
+            pair_at_other_price(book, side)
 
 
 def _is_open(book: Book, side: TradeSide) -> bool:
@@ -108,7 +111,9 @@ def _regroup(book: Book, side: TradeSide) -> bool:
         has_changed = _take_allocations(book, side, side)
         # Its present counterpart has the first choice of its confirmations.
         if book.has(Feature.EQUAL_BOOKS) and len(near) > 1:
-            near = sorted(near, key=lambda one: names_changing_order(book, one))
+            near = sorted(
+                near, key=lambda one: (names_changing_order(book, one), _measure_gap(book, side, one))
+            )
         investors = list(dict.fromkeys([own, *near] if own else near))
     else:
         # A single fund may be the last one that a broker's side has waited for.
@@ -117,10 +122,18 @@ def _regroup(book: Book, side: TradeSide) -> bool:
     for investor in investors:
         # An earlier step may have merged either side into another.
         if _is_open(book, side) and _is_open(book, investor):
-            has_changed |= _complete(book, Allocation(investor), side)
+            has_changed |= _complete(book, Allocation(book, investor), side)
         if _is_settled(book, side):
             break
     return has_changed
+
+
+def _measure_gap(book: Book, broker: TradeSide, investor: TradeSide) -> Decimal:
+    """Return how far apart two sides' prices are, so that the nearest within a tolerance comes first."""
+    ours = broker.block or broker.find_fund_price()
+    if not (book.has(Feature.SAME_TRADE) and ours and investor.block):
+        return Decimal(0)
+    return abs(Decimal(ours["price"]) - Decimal(investor.block["price"]))
 
 
 def _add_linked_singles(book: Book, investor: TradeSide, near: list[TradeSide]) -> None:
@@ -146,7 +159,7 @@ def _is_settled(book: Book, broker: TradeSide) -> bool:
     other = book.find(broker.counterpart)
     if broker.role is not Role.BROKER or book.find(broker.id) is None:
         return True
-    return other is not None and Allocation(other).rate(broker) is Fit.AMOUNTS
+    return other is not None and Allocation(book, other).rate(broker) is Fit.AMOUNTS
 
 
 def _complete(book: Book, allocation: Allocation, changed: TradeSide) -> bool:
@@ -154,11 +167,7 @@ def _complete(book: Book, allocation: Allocation, changed: TradeSide) -> bool:
     investor = allocation.side
     if allocation.rate(book.find(investor.counterpart)) is Fit.AMOUNTS:
         return False
-    if (
-        changed.role is Role.BROKER
-        and changed.lines
-        and allocation.needed.isdisjoint(collect_keys(changed.lines))
-    ):
+    if changed.role is Role.BROKER and changed.lines and not allocation.needs_any(changed.lines):
         return False
     near = list_near(book, investor, Role.BROKER)
     if _take_side(book, allocation, near):
@@ -205,7 +214,7 @@ def _may_switch(
 ) -> bool:
     """Return whether two sides may leave their counterparts. present_fit: the investor's with `own`."""
     rival = book.find(broker.counterpart)
-    rival_fit = Allocation(rival).rate(broker) if rival else Fit.NONE
+    rival_fit = Allocation(book, rival).rate(broker) if rival else Fit.NONE
     # Equal lines with other amounts are a break, which a correction sent as new must not end: it would
     # pass by the firm's approval rules. So two such pairs only change partners with each other.
     is_break = Fit.LINES in (present_fit, rival_fit)
@@ -238,7 +247,9 @@ def _take_oldest_notice(book: Book, allocation: Allocation, near: Sequence[Trade
     chosen = max(notices, key=lambda notice: len(notice.lines))
     rivals = _list_rivals(book, chosen, investor)
     # An allocation will be left over, so the choice would decide which funds get the trade.
-    if len(rivals) > len(notices) and any(Allocation(rival).needed != allocation.needed for rival in rivals):
+    if len(rivals) > len(notices) and any(
+        Allocation(book, rival).needed != allocation.needed for rival in rivals
+    ):
         return False
     # Another allocation has a better reference to the notice.
     if any(rank_pair(chosen, rival) > rank for rival in rivals):
@@ -255,9 +266,12 @@ def _is_free_notice(book: Book, broker: TradeSide, allocation: Allocation, block
         return False
     return (
         broker.block["quantity"] == block["quantity"]
-        and book.fits_average(broker.terms, broker.block, block)
+        and (
+            book.fits_average(broker.terms, broker.block, block)
+            or has_same_price(book, broker, allocation.side)
+        )
         and rank_pair(allocation.side, broker) >= rank
-        and allocation.has(collect_keys(broker.lines))
+        and allocation.has(broker.lines)
     )
 
 
@@ -280,13 +294,13 @@ def _take_fund_blocks(book: Book, allocation: Allocation, near: Sequence[TradeSi
         return False
     left, pieces = set(allocation.needed), list[TradeSide]()
     for side in sorted(near, key=lambda one: one is not own):
-        if side.block is None or get_price(side) != get_price(investor) or not sends_singly(book, side):
+        if side.block is None or not has_same_price(book, side, investor) or not sends_singly(book, side):
             continue
         other = book.find(side.counterpart)
         is_free = other in (None, investor) or (
-            other is not None and not Allocation(other).rate(side) and may_leave(book, side, investor)
+            other is not None and not Allocation(book, other).rate(side) and may_leave(book, side, investor)
         )
-        if is_free and (keys := collect_keys(side.lines)) <= left:
+        if is_free and (keys := allocation.read_keys(side.lines)) <= left:
             left -= keys
             pieces.append(side)
     if left or len(pieces) <= 1 or not (own in pieces or may_leave(book, investor, pieces[0])):
@@ -303,7 +317,7 @@ def _take_allocations(book: Book, broker: TradeSide, changed: TradeSide) -> bool
     if changed is not broker and confirmed.isdisjoint(collect_quantities(changed)):
         return False
     # The present counterpart has them all.
-    if own is not None and Allocation(own).rate(broker):
+    if own is not None and Allocation(book, own).rate(broker):
         return False
     # Further confirmations are to follow.
     if broker.block is not None and sum_funds(broker) != Decimal(broker.block["quantity"]):
@@ -341,14 +355,14 @@ def _list_fund_allocations(book: Book, broker: TradeSide) -> list[Allocation]:
 
     Those that share a link with single confirmations follow even at another price, which is then compared.
     """
-    wanted, near = collect_keys(broker.lines), list_near(book, broker, Role.INVESTOR)
+    lines, near = broker.lines, list_near(book, broker, Role.INVESTOR)
     linked = iter_open_counterparts(
         book, broker, book.list_neighbours(broker) if broker.block is None else ()
     )
     same = sorted((one for one in linked if is_same_deal(one.terms, broker.terms)), key=get_age)
     sides = sorted(dict.fromkeys((*near, *same)), key=lambda one: one.id != broker.counterpart)
-    found = [Allocation(one) for one in sides if not one.is_locked and allocates_singly(one.headers)]
-    equal = [one for one in found if one.parts and one.parts.keys() <= wanted]
+    found = [Allocation(book, one) for one in sides if not one.is_locked and allocates_singly(one.headers)]
+    equal = [one for one in found if one.parts and one.parts.keys() <= one.read_keys(lines)]
     return equal + [one for one in found if one.parts and one not in equal and one.side in same]
 
 

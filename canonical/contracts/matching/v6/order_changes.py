@@ -34,13 +34,13 @@ from canonical.contracts.matching.v6.order_totals import (
     list_report_requests,
 )
 from canonical.contracts.matching.v6.orders import look_up_orders
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     is_being_cancelled,
     list_sources,
     list_withdrawn,
 )
 from canonical.contracts.matching.v6.released_reports import is_broker_act
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import read_statement
 from canonical.contracts.matching.v6.storage import MessageRecord, encode_link

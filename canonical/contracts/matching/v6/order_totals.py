@@ -28,9 +28,9 @@ from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import PRICE_DECIMALS
 from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.links import contradict, filter_orders, name_orders
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_funds
 from canonical.contracts.matching.v6.pending import Request, is_being_cancelled, list_requests
+from canonical.contracts.matching.v6.same_trade import is_same_deal, is_same_price
 from canonical.contracts.matching.v6.side import History, TradeSide
 from canonical.contracts.matching.v6.statement import (
     CONSENT_KINDS,
@@ -323,7 +323,7 @@ def _list_blocks(book: Book, holder: TradeSide, report: Statement) -> list[Block
             and len(name_orders(links)) <= 1
             and not any(contradict(names, one.names) for one in book.list_pair(side))
         ):
-            blocks[book.get_trade_id(side)] = Block(broker, investor, _read_figures(broker, investor))
+            blocks[book.get_trade_id(side)] = Block(broker, investor, _read_figures(book, broker, investor))
     return sorted(blocks.values(), key=lambda one: (one.side.stored.opened, one.side.id))
 
 
@@ -339,13 +339,25 @@ def _get_latest(side: TradeSide) -> Source | None:
     return shared.latest.source if shared else report.source if report else None
 
 
-def _read_figures(broker: TradeSide | None, investor: TradeSide | None) -> Values | None:
+def _read_figures(book: Book, broker: TradeSide | None, investor: TradeSide | None) -> Values | None:
     """Return a trade's block: as allocated, else as the broker has confirmed it.
 
     Single confirmations may still wait for an allocation, which would count a second time.
     """
     if investor is not None:
-        return investor.block
+        confirmed, block = (
+            broker.find_fund_price() if broker and book.has(Feature.SAME_TRADE) else None,
+            investor.block,
+        )
+        # The report is the broker's, so of two prices within the tolerance its own counts.
+        if (
+            confirmed
+            and block
+            and confirmed["price"] != block["price"]
+            and is_same_price(book, investor.terms, confirmed, block)
+        ):
+            return {"quantity": block["quantity"]} | confirmed
+        return block
     assert broker is not None, "a trade has a side"
     if own := next((one.block for one in reversed(broker.headers) if one.block and one.funds), None):
         return own

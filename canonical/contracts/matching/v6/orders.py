@@ -50,8 +50,9 @@ from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.line_sets import Allocation, list_near
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, filter_orders, name_orders
 from canonical.contracts.matching.v6.order_totals import find_share
-from canonical.contracts.matching.v6.pairing import collect_quantities, is_same_deal, pair_sides
+from canonical.contracts.matching.v6.pairing import collect_quantities, pair_sides
 from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import (
     absorb_side,
@@ -484,7 +485,7 @@ def _join_confirmed_block(book: Book, side: TradeSide) -> None:
         if reported is None or investor is None or not is_only_reported(reported):
             continue
         for block in (side,) if is_loose else list_near(book, investor, Role.BROKER):
-            if books_report(book, block, reported) and Allocation(investor).rate(block):
+            if books_report(book, block, reported) and Allocation(book, investor).rate(block):
                 absorb_side(book, reported, block)
                 drop_running_totals(book, reported)
                 return

@@ -38,11 +38,10 @@ from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds, without_unowned
 from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
+from canonical.contracts.matching.v6.same_trade import is_same_deal, is_same_price
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
-from canonical.identifiers import Instrument
 from canonical.message import Kind, Role
-from canonical.trade import Terms
 
 CANDIDATES_MAX: Final = 5
 _AGREED, _PAIRED, _UNCLEAR = Standing.AGREED.value, Standing.PAIRED.value, Standing.UNCLEAR.value
@@ -164,6 +163,8 @@ def _has_same_price(book: Book, side: TradeSide, other: TradeSide) -> bool:
     if not (book.has(Feature.SLICES_BY_PRICE) and investor.block and is_same_deal(side.terms, other.terms)):
         return False
     stated = broker.block or broker.find_fund_price()
+    if stated and book.has(Feature.SAME_TRADE) and is_same_price(book, broker.terms, stated, investor.block):
+        return True
     if stated is None or not (stated["price"] == investor.block["price"] or list_reports(broker.headers)):
         return False
     return book.fits_average(broker.terms, stated, investor.block)
@@ -253,19 +254,6 @@ def rank_pair(side: TradeSide, other: TradeSide) -> Rank:
         return Rank.NONE
     is_certain = list_shared_kinds(without_unowned(side.names), without_unowned(other.names))
     return Rank.ORDER if is_certain or is_same_deal(side.terms, other.terms) else Rank.UNOWNED_ORDER
-
-
-def is_same_deal(ours: Terms, theirs: Terms) -> bool:
-    """Return whether side, trade date and security are equal."""
-    one, other = name_securities(ours.instrument, theirs.instrument)
-    return ours.side is theirs.side and ours.trade_date == theirs.trade_date and one == other
-
-
-def name_securities(ours: Instrument, theirs: Instrument) -> tuple[str, str]:
-    """Return the codes to compare: the ISINs. A local code counts only where a statement has no ISIN."""
-    if not (ours.isin and theirs.isin) and ours.japan_code and theirs.japan_code:
-        return ours.japan_code, theirs.japan_code
-    return ours.isin or ours.japan_code or "", theirs.isin or theirs.japan_code or ""
 
 
 def collect_quantities(side: TradeSide) -> dict[tuple[str, str], None]:

@@ -122,4 +122,4 @@ def sum_quantities(parts: Parts) -> Decimal:
 
 def sum_funds(side: TradeSide) -> Decimal:
     """Return the quantity of all funds that a side has named."""
-    return sum_quantities(derive_parts(side.statements))
+    return total((sum_quantities(derive_parts(side.statements)), side.omitted))

@@ -8,7 +8,7 @@ from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage, build_source
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.links import contradict, is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import list_funds, list_given_links
 from canonical.contracts.matching.v6.storage import (

@@ -39,6 +39,7 @@ from canonical.contracts.matching.v6.repetition import (
     is_spare,
     map_singles,
     note_repetition,
+    take_uncited_singles,
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
 from canonical.contracts.matching.v6.side import SupersededPart, TradeSide
@@ -147,7 +148,12 @@ class Processor:
         book, new = self._book, read_statement(message, incoming.source)
         responses = list[Response]()
         given = group_links(list_given_links(message)) if side is None else {}
-        if side is None and new.is_single and (side := find_reported_side(book, new, given)):
+        # An uncited confirmation that was alone may repeat a report once it is corrected.
+        is_loose = side is None or (
+            book.has(Feature.SAME_TRADE) and not (side.headers or side.counterpart or message.links)
+        )
+        if is_loose and new.is_single and (reported := find_reported_side(book, new, given)):
+            side = reported
             statements, responses = drop_from_reports(side, new)
             if side.is_locked:
                 note_repetition(side, new)
@@ -172,6 +178,8 @@ class Processor:
         """Add a statement to a side, so that each part counts once."""
         book = self._book
         if new.is_report:
+            if book.has(Feature.SAME_TRADE) and not (side.stored.statements or message.links):
+                take_uncited_singles(book, side, new)
             if self._singles is not None:
                 new = carry_repetitions(book, side, self._singles, new)
             new = drop_confirmed(new, side)

@@ -16,8 +16,8 @@ from canonical.contracts.matching.v6.admission import COUNTERPARTY, AdmittedMess
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.links import contradict, list_shared_kinds
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import allocates_singly, list_waiting
 from canonical.contracts.matching.v6.statement import (

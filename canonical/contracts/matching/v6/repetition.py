@@ -3,7 +3,8 @@
 The single confirmation stands for the fund, so that it can be replaced, cancelled and affirmed by itself.
 
 A single confirmation repeats a line if it equals that line of its order's only allocation report. To confirm
-a second, equal block of the order, it must name that block. Replacing a report outdates the single
+a second, equal block of the order, it must name that block. One that cites nothing repeats any report's equal
+line once, unless another allocation awaits it. Replacing a report outdates the single
 confirmations that differ from it, and cancelling an agreed report cancels them too.
 """
 
@@ -12,12 +13,24 @@ from collections.abc import Collection, Iterable
 from canonical.conditions import merge_conditions
 from canonical.contracts.matching.v6.admission import reject
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import PAID_CURRENCY, parse_conditions, without_internals
+from canonical.contracts.matching.v6.lifecycle import Phase
+from canonical.contracts.matching.v6.line_index import ListingReason, collect_prices, read_listed
+from canonical.contracts.matching.v6.line_sets import Allocation, get_age
 from canonical.contracts.matching.v6.links import contradict
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_paired_by_chance, is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import absorb_side
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Reason, Statement
-from canonical.contracts.matching.v6.storage import Line, LinksByKind, Response, account_of, link_key
+from canonical.contracts.matching.v6.storage import (
+    Line,
+    LinksByKind,
+    Response,
+    account_of,
+    link_key,
+    price_keys,
+)
 from canonical.message import Kind, Role
 from canonical.problems import Rule
 from canonical.source import Source
@@ -47,7 +60,47 @@ def find_reported_side(book: Book, single: Statement, given: LinksByKind) -> Tra
             raise reject("account", account_of(account).code, Rule.DUPLICATE, text)
         if not unreported:
             found.append(side)
+    if not given and book.has(Feature.SAME_TRADE):
+        return _find_uncited_report(book, single)
     return found[0] if len(found) == 1 else None
+
+
+def _find_uncited_report(book: Book, single: Statement) -> TradeSide | None:
+    """Find the oldest report whose line an uncited confirmation is the first to repeat.
+
+    The confirmation is a further trade's instead if an open allocation still lacks that line.
+    """
+    lines, terms = single.stated_lines, single.header.terms
+    cards = book.look_up(price_keys(book.relationship, terms, lines[0].figures.values["price"]))
+    sides = sorted((book.get(one.half) for one in cards), key=get_age)
+    reported = (one for one in sides if one.role is Role.BROKER and is_reported(one.statements, single))
+    # Beside a pending change, an equal line may be the rebooking that it lacks.
+    unchanged = (one for one in reported if one.phase in (Phase.OPEN, Phase.AGREED))
+    for side in (one for one in unchanged if not _is_repeated(book, one, lines)):
+        others = (one for one in sides if one.role is Role.INVESTOR and one.id != side.counterpart)
+        allocations = (Allocation(book, one) for one in others if not one.is_locked)
+        return None if any(one.lacks(lines) for one in allocations) else side
+    return None
+
+
+def take_uncited_singles(book: Book, side: TradeSide, report: Statement) -> None:
+    """Give a new report's side the loose confirmations that repeat its lines, as if they came after it."""
+    prices = collect_prices(report.stated_lines)
+    listed = (
+        one for price in prices for one in read_listed(book.state, side, ListingReason.BLOCKLESS, price)
+    )
+    for other in filter(None, [book.find(one.id) for one in listed if not one.is_locked]):
+        if other.counterpart or other.given_names or other.was_agreed or other.accounts & side.accounts:
+            continue
+        if all(one.is_single and is_reported([report], one) for one in other.statements):
+            absorb_side(book, side, other)
+
+
+def _is_repeated(book: Book, side: TradeSide, lines: Iterable[Line]) -> bool:
+    repeated = {
+        get_part_key(line) for each in map_repetitions(book, side.statements).values() for line in each
+    }
+    return not repeated.isdisjoint(map(get_part_key, lines))
 
 
 def _list_reported(
@@ -55,6 +108,7 @@ def _list_reported(
 ) -> list[TradeSide]:
     cards = book.look_up(link_key(book.relationship, link) for link in links)
     sides = dict.fromkeys(book.find_by_role(book.get(card.half), Role.BROKER) for card in cards)
+    cited = {card.half for card in cards}
     return [
         side
         for side in sides
@@ -62,6 +116,7 @@ def _list_reported(
         and is_same_deal(side.terms, single.header.terms)
         and not contradict(given, side.names)
         and any(one.source.kind is Kind.CONFIRMATION and one.block and one.funds for one in side.headers)
+        and (side.id in cited or not is_paired_by_chance(book, side))
     ]
 
 

@@ -37,6 +37,7 @@ from canonical.contracts.matching.v6.draft import select_draft
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, ORDER_FORMAT, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
+from canonical.contracts.matching.v6.line_sets import Allocation, list_near
 from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.order_totals import is_part_of_order
 from canonical.contracts.matching.v6.pairing import (
@@ -44,7 +45,6 @@ from canonical.contracts.matching.v6.pairing import (
     collect_quantities,
     is_affirmed_apart,
     is_inseparable,
-    is_same_deal,
     rank_pair,
 )
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
@@ -52,6 +52,7 @@ from canonical.contracts.matching.v6.pending import find_rival_cancellation, lis
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
 from canonical.contracts.matching.v6.running_totals import awaits_funds, join_allocation
+from canonical.contracts.matching.v6.same_trade import is_paired_by_chance, is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, list_funds
@@ -131,11 +132,20 @@ def _check_answer_to_repetition(side: TradeSide, message: ResponseMessage) -> No
 def _leave_other_allocation(book: Book, broker: TradeSide, message: Affirmation) -> None:
     """Separate affirmed confirmations from an allocation that only their order or total has brought."""
     investor = book.find(broker.counterpart)
-    if investor is None or broker.is_locked or not is_affirmed_apart(book, broker, investor):
+    if investor is None or broker.is_locked:
+        return
+    if not (is_affirmed_apart(book, broker, investor) or _is_allocated_elsewhere(book, broker)):
         return
     # A user has seen both sides' figures, and so means this allocation.
     if read_acceptance(message) is not Acceptance.STAFF:
         book.unpair(broker)
+
+
+def _is_allocated_elsewhere(book: Book, broker: TradeSide) -> bool:
+    """Return whether another allocation awaits the lines that only a total pairs with the present one."""
+    near = list_near(book, broker, Role.INVESTOR) if is_paired_by_chance(book, broker) else []
+    others = (Allocation(book, one) for one in near if one.id != broker.counterpart)
+    return any(one.lacks(broker.lines) for one in others)
 
 
 def _affirm(

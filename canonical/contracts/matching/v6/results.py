@@ -23,7 +23,7 @@ from canonical.contracts.matching.v6.late_allocations import only_resembles
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.links import ORDER_LINKS, contradict, list_shared_kinds
 from canonical.contracts.matching.v6.needless import forget_citations
-from canonical.contracts.matching.v6.pairing import break_tie, is_same_deal
+from canonical.contracts.matching.v6.pairing import break_tie
 from canonical.contracts.matching.v6.part_comparison import encode_fund
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
 from canonical.contracts.matching.v6.pending import Requests, list_sources
@@ -33,6 +33,7 @@ from canonical.contracts.matching.v6.revisions import (
     assess_open,
     preserve_revision,
 )
+from canonical.contracts.matching.v6.same_trade import Sameness, compare_outlines, is_same_deal, outline_side
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import (
     Change,
@@ -141,7 +142,7 @@ class Reporter:
                 own.phase = affirmed.phase
                 self.book.pair(affirmed, own)
                 continue
-            if self.book.has(Feature.EQUAL_BOOKS) and only_resembles(affirmed, own):
+            if self.book.has(Feature.EQUAL_BOOKS) and only_resembles(self.book, affirmed, own):
                 continue  # it may be another block's, and so stays open
             trade = read_trade(self.book, self.context, affirmed)
             standing = replace(
@@ -407,6 +408,10 @@ def _find_affirmed(book: Book, own: TradeSide) -> TradeSide | None:
             for kind in list_shared_kinds(own.names, side.names)
         ):
             return True
+        # Without a link, another split of the same quantity is another trade.
+        if book.has(Feature.SAME_TRADE) and not list_shared_kinds(own.names, side.names):
+            if compare_outlines(book, outline_side(side), outline_side(own)) is Sameness.OTHER_TRADE:
+                return False
         return is_same_deal(own.terms, side.terms) and own.get_figure("quantity") == side.get_figure(
             "quantity"
         )

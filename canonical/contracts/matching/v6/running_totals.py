@@ -26,10 +26,10 @@ line. An advice that follows two equal confirmed blocks, or two unfinished ones,
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.line_sets import Allocation, collect_keys, get_age, list_near
+from canonical.contracts.matching.v6.line_sets import Allocation, get_age, list_near, switch_pair
 from canonical.contracts.matching.v6.links import contradict, filter_orders, is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import absorb_side, drop_running_totals
 from canonical.contracts.matching.v6.storage import Standing, price_keys
@@ -40,13 +40,13 @@ def join_allocation(book: Book, side: TradeSide) -> TradeSide:
     """Put an affirmed running total with the open allocation that lacks its lines. Return its side."""
     if side.counterpart is not None or not _is_affirmed_total(book, side):
         return side
-    near = (Allocation(one) for one in list_near(book, side, Role.INVESTOR))
+    near = (Allocation(book, one) for one in list_near(book, side, Role.INVESTOR))
     if not (awaiting := [one for one in near if _can_take(book, one, side)]):
         return side
     # Another block's name is more likely another trade, so an allocation without confirmations comes first.
-    chosen = min(awaiting, key=lambda one: bool((own := book.find(one.side.counterpart)) and own.lines))
-    if (whole := book.find(chosen.side.counterpart)) is None:
-        book.pair(side, chosen.side)
+    chosen = min(awaiting, key=lambda one: bool((own := one.find_counterpart()) and own.lines))
+    if (whole := chosen.find_counterpart()) is None:
+        switch_pair(book, side, chosen.side)
         return side
     # A pair can part again when further funds arrive, but merged sides cannot.
     if any(one.needed != chosen.needed for one in awaiting):
@@ -60,7 +60,7 @@ def awaits_funds(book: Book, broker: TradeSide, investor: TradeSide) -> bool:
     """Return whether an affirmed running total lacks funds of its allocation, and so is no block yet."""
     if not _is_affirmed_total(book, broker) or sum_funds(broker) >= sum_funds(investor):
         return False
-    return broker.accounts < {account for account, _, _ in Allocation(investor).needed}
+    return broker.accounts < {account for account, _, _ in Allocation(book, investor).needed}
 
 
 def update_total(book: Book, side: TradeSide) -> None:
@@ -94,17 +94,17 @@ def _is_affirmed_total(book: Book, side: TradeSide) -> bool:
 def _can_take(book: Book, allocation: Allocation, side: TradeSide) -> bool:
     """Return whether an allocation has a running total's lines and others, and can still be completed."""
     investor = allocation.side
-    if investor.was_agreed or not collect_keys(side.lines) < allocation.needed:
+    if investor.was_agreed or not allocation.read_keys(side.lines) < allocation.needed:
         return False
     if not _can_complete(book, allocation, side):
         return False
-    if (own := book.find(investor.counterpart)) is None:
+    if (own := allocation.find_counterpart()) is None:
         return True
     # Another confirmation of the same fund, or of another order, belongs to another trade.
     if own.was_agreed or not own.accounts.isdisjoint(side.accounts) or is_other_order(own.names, side.names):
         return False
     if own.is_running_total:
-        return allocation.has(collect_keys(own.lines))
+        return allocation.has(own.lines)
     return is_reported_whole(own) and not filter_orders(side.links)
 
 
@@ -112,7 +112,7 @@ def _can_complete(book: Book, allocation: Allocation, side: TradeSide) -> bool:
     """Return whether an allocation can gain the funds that are agreed already. Else this one would wait."""
     blocks = list_affirmed_blocks(book, allocation.side)
     others = [one for one in blocks if one.is_running_total and one.accounts.isdisjoint(side.accounts)]
-    fitting = [one for one in others if allocation.has(collect_keys(one.lines))]
+    fitting = [one for one in others if allocation.has(one.lines)]
     earlier = [one for one in others if not contradict(one.names, side.names)] or fitting
     # Agreed trades never merge, and an older allocation would change a trade's id.
     return len(earlier) <= 1 and all(

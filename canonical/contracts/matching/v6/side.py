@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from decimal import Decimal
 
 from canonical.agreed.record import AgreedFund
 from canonical.base import Canonical
@@ -150,7 +151,10 @@ class TradeSide:
     stored: its record before the entry; without statements for a new side. candidates: counterparts that fit
     equally well. is_orphaned: it has lost its counterpart, which is not yet reported. mentions: the messages
     about it, as "author/reference". terms, block: those of its last statement of the block.
+    omitted: the quantity of the funds that an excerpt leaves out.
     """
+
+    omitted = Decimal(0)
 
     def __init__(self, state: Working, stored: StoredSide, phase: Phase = Phase.OPEN) -> None:
         self._state, self.stored, self.phase = state, stored, phase
@@ -238,6 +242,12 @@ class TradeSide:
         """Its links without the references of its own messages."""
         own = {encode_link(OWN_BLOCK[self.role], source.reference) for source in self.sources}
         return group_links(link for link in self.links if link not in own)
+
+    @property
+    def currency(self) -> str:
+        """The currency of its price; XXX if it states none."""
+        stated = self.block or next((one.figures.values for one in self.lines), {})
+        return stated.get("currency", "XXX")
 
     def get_figure(self, name: str) -> str | None:
         """Return a figure of its block, if it states one."""

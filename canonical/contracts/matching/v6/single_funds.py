@@ -14,13 +14,16 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.executions import list_reports
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.lifecycle import Phase
-from canonical.contracts.matching.v6.links import contradict, filter_orders
-from canonical.contracts.matching.v6.pairing import (
-    is_inseparable,
-    is_same_deal,
-    renames_trade,
-)
+from canonical.contracts.matching.v6.links import contradict, filter_orders, list_shared_kinds
+from canonical.contracts.matching.v6.pairing import is_inseparable, renames_trade
 from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.same_trade import (
+    Sameness,
+    compare_outlines,
+    is_same_deal,
+    is_same_price,
+    outline_side,
+)
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import LISTED_MAX, Header, LinksByKind, Singles, economics_keys
 from canonical.identifiers import LinkKind
@@ -43,16 +46,20 @@ def allocates_singly(headers: Sequence[Header]) -> bool:
     return all(one.funds == 1 for one in headers if one.source.kind in _SPLITS) or is_split_up(headers)
 
 
-def sends_singly(book: Book, side: TradeSide) -> bool:
-    """Return whether a party names one fund in each message, and a broker states no block by itself."""
+def sends_singly(book: Book, side: TradeSide, headers: Sequence[Header] = ()) -> bool:
+    """Return whether a party names one fund in each message, and a broker states no block by itself.
+
+    headers: those that count, if not all.
+    """
+    headers = headers or side.headers
     if side.role is Role.BROKER and (superseded := side.superseded):
         return superseded.is_summed
-    raws = {one.source.raw for one in side.headers if one.funds}
+    raws = {one.source.raw for one in headers if one.funds}
     if not raws or side.role is Role.INVESTOR:
-        return bool(raws) and allocates_singly(side.headers)
-    notices = (one.source for one in side.headers if one.source.raw not in raws)
+        return bool(raws) and allocates_singly(headers)
+    notices = (one.source for one in headers if one.source.raw not in raws)
     # With the cancellation of one fund, a node states the block that is left.
-    return all(one.funds <= 1 for one in side.headers) and all(
+    return all(one.funds <= 1 for one in headers) and all(
         book.register.find(side.role, one.reference, Kind.CANCELLATION) for one in notices
     )
 
@@ -126,6 +133,13 @@ def get_price(side: TradeSide) -> tuple[str | None, str | None]:
     return side.get_figure("price"), side.get_figure("currency")
 
 
+def has_same_price(book: Book, broker: TradeSide, investor: TradeSide) -> bool:
+    """Return whether two sides' blocks have one price."""
+    if broker.block is None or investor.block is None:
+        return get_price(broker) == get_price(investor)
+    return is_same_price(book, broker.terms, broker.block, investor.block)
+
+
 def _lacks_funds(book: Book, broker: TradeSide) -> bool:
     other = book.find(broker.counterpart)
     if broker.block is None or other is None:
@@ -141,7 +155,7 @@ def _is_waiting(book: Book, side: TradeSide) -> bool:
 
 def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
     """Merge all single funds that may belong to a broker's block, if they add up to it beyond doubt."""
-    pieces = [single for single in singles if _may_belong(single, broker)]
+    pieces = [single for single in singles if _may_belong(book, single, broker)]
     if len(pieces) <= 1 or plain(total(map(sum_funds, pieces))) != broker.get_figure("quantity"):
         return
     # A repeated fund, or different orders or blocks, show that the total fits only by chance.
@@ -154,11 +168,21 @@ def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
     merge_sides(book, broker, *pieces)
 
 
-def _may_belong(single: TradeSide, broker: TradeSide) -> bool:
+def _may_belong(book: Book, single: TradeSide, broker: TradeSide) -> bool:
     """Return whether a single fund has a block's deal and price, and nothing ties it to another."""
+    if single.counterpart not in (None, broker.id):
+        return False
+    if book.has(Feature.SAME_TRADE) and not list_shared_kinds(broker.names, single.names):
+        # Merged sides never part, so without a link the broker must not have confirmed other funds.
+        ours = outline_side(broker)._replace(names=broker.given_names, is_executed=False)
+        if sum_funds(broker) < Decimal(broker.get_figure("quantity") or 0):
+            ours = ours._replace(funds=frozenset())
+        return (
+            compare_outlines(book, ours, outline_side(single)._replace(names=single.given_names))
+            is Sameness.SAME
+        )
     return (
-        single.counterpart in (None, broker.id)
-        and get_price(single) == get_price(broker)
+        has_same_price(book, broker, single)
         and is_same_deal(single.terms, broker.terms)
         and not contradict(broker.given_names, single.given_names)
     )

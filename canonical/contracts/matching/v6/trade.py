@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import NamedTuple
 
-from canonical.amounts import plain
+from canonical.amounts import plain, total
 from canonical.conditions import overlay_conditions
 from canonical.contracts.matching.v6.book import Book, list_mentions
 from canonical.contracts.matching.v6.booking import read_booked_block, read_booked_terms, read_combined_block
@@ -296,7 +296,7 @@ def _read_position(side: TradeSide | None) -> Position:
     if side is None:
         return Position(None, None, {}, Decimal(0))
     parts = derive_parts(side.statements, side.responses)
-    return Position(side, side.block, parts, sum_quantities(parts))
+    return Position(side, side.block, parts, total((sum_quantities(parts), side.omitted)))
 
 
 def pair_positions(broker: Position, investor: Position) -> list[PartPair]:

@@ -11,4 +11,5 @@ ExecIDs and order numbers are in the book of executions.
     message_namer   asks each question about one message
     ledger_names    writes the answers into a submission, a rejection or a native message
     register        the processor's entry: takes each kind of item through these
+    upload_namer    the entry of an upload's preview, which names its trades before they are sent
 """

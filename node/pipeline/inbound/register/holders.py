@@ -62,9 +62,7 @@ class HolderReader:
     def list_submitted(self, author: str, reference: str, day: date | None) -> list[Holder]:
         """List the latest uses of a firm's reference that this client's firm is a party to, newest first."""
         found = dict[tuple[str, str], Holder]()
-        for submission in map(
-            self._parse, list_pending_bodies(self._connection, author, name_holder(reference))
-        ):
+        for submission in self._iter_queued(author, name_holder(reference)):
             if self._own.lei in _list_parties(submission):
                 for name in (one for one in self._read(submission).own if remove_date(one) == reference):
                     one = self._build(name, submission, is_recent=True)
@@ -113,8 +111,7 @@ class HolderReader:
         for name, position in reference_uses.find_latest(self._connection, own, counterparty, names):
             found[name] = self._build(name, *self._load(position))
         keys = {name_fund(name, counterparty): name for name in names}
-        for body, own_keys in find_last_pending(self._connection, own, keys):
-            submission = self._parse(body)
+        for submission, own_keys in self._find_last_queued(keys):
             found |= {keys[key]: self._build(keys[key], submission, is_recent=True) for key in own_keys}
         return found
 
@@ -159,7 +156,7 @@ class HolderReader:
         author = self._own.lei if kind is OWN_BLOCK[self._own.role] else other
         recipient = other if author == self._own.lei else self._own.lei
         keys = name_fund(later, recipient), name_block(kind, later, recipient)
-        return None if list_pending_bodies(self._connection, author, *keys) else fitting[0]
+        return None if any(self._iter_queued(author, *keys)) else fitting[0]
 
     def _read_deal(self, counterparty: str, kind: LinkKind, name: str) -> tuple[date, str] | None:
         if (key := (counterparty, kind, name)) not in self._deals:
@@ -188,8 +185,7 @@ class HolderReader:
             found += self._blocks[key]
         for author, other in ((own, counterparty), (counterparty, own)):
             keys = (name_block(kind, name, other) for kind in kinds)
-            queued = map(self._parse, list_pending_bodies(self._connection, author, *keys))
-            sent = (one for one in queued if self._read(one).is_statement)
+            sent = (one for one in self._iter_queued(author, *keys) if self._read(one).is_statement)
             if first := next(sent, None):
                 others = partial(self._list_claims, sent)
                 found.append(replace(self._build(name, first, is_recent=True), list_others=others))
@@ -221,6 +217,13 @@ class HolderReader:
 
     def _list_claims(self, submissions: Iterable[Submission]) -> list[Claim]:
         return [self._read(one) for one in submissions]
+
+    def _iter_queued(self, author: str, *keys: str) -> Iterator[Submission]:
+        return map(self._parse, list_pending_bodies(self._connection, author, *keys))
+
+    def _find_last_queued(self, keys: Iterable[str]) -> list[tuple[Submission, list[str]]]:
+        found = find_last_pending(self._connection, self._own.lei, keys)
+        return [(self._parse(body), own_keys) for body, own_keys in found]
 
     def _parse(self, body: bytes) -> Submission:
         if body not in self._pending:

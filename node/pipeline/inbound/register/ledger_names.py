@@ -28,7 +28,7 @@ from node.pipeline.tables.trade_figures import TradeFigures
 
 def rename_submission(ready: ParsedSubmission, names: Names) -> ParsedSubmission:
     """Return a valid message with its names on the ledger."""
-    messages = tuple(_rename_message(one, names) for one in ready.submission.messages)
+    messages = tuple(rename_message(one, names) for one in ready.submission.messages)
     renamed = ready.saying(ready.submission.model_copy(update={"messages": messages}))
     return replace(renamed, echo=_rename_echo(ready.echo, names))
 
@@ -53,7 +53,7 @@ def rename_reply(reply: DirectReply, names: Names) -> DirectReply:
             else value
             for key, value in content.document.items()
         }
-        messages = tuple(_rename_message(one, names) for one in content.messages)
+        messages = tuple(rename_message(one, names) for one in content.messages)
         content = replace(
             content, reference=_get(names.own, content.reference), document=document, messages=messages
         )
@@ -102,7 +102,8 @@ def _get(table: Mapping[str, str], text: str) -> str:
     return table.get(text, text)
 
 
-def _rename_message(message: Message, names: Names) -> Message:
+def rename_message(message: Message, names: Names) -> Message:
+    """Return a message with its references, citations and links as they are on the ledger."""
     texts = {
         field: getattr(message, field, None) for field in ("reference", "replaces", "cancels", "answers")
     }
@@ -131,21 +132,26 @@ def _rename_echo(echo: Mapping[str, str], names: Names) -> dict[str, str]:
     if outlines := load_outlines(echo):
         renamed |= echo_outlines([_rename_outline(one, names) for one in outlines])
     if IDENTITY in echo:
-        rows = RowIdentity.model_validate_json(echo[IDENTITY])
-        rows.targets = tuple(_get(cited, one) for one in rows.targets)
-        rows.row_keys = tuple(_get(cited, one) for one in rows.row_keys)
-        rows.figures = _rename_figures(rows.figures, cited)
-        rows.history = tuple(_rename_figures(one, cited) for one in rows.history)
+        rename_rows(rows := RowIdentity.model_validate_json(echo[IDENTITY]), names)
         renamed[IDENTITY] = rows.model_dump_json(exclude_defaults=True)
     for key in echo.keys() & {KEYED_ROWS, CITING_ROW}:
         group = KeyedRows.model_validate_json(echo[key])
         for row in group.rows:
             row.key, row.own_key = _get(cited, row.key), _get(names.own, row.own_key)
             row.cancels = _rename_figures(row.cancels, cited)
-        parts = {at: tuple(_rename_message(one, names) for one in part) for at, part in group.parts.items()}
+        parts = {at: tuple(rename_message(one, names) for one in part) for at, part in group.parts.items()}
         alone = KeyedRows(rows=group.rows).model_dump(mode="json", exclude_defaults=True)
         renamed[key] = json.dumps(KeyedRows(rows=[], parts=parts).model_dump(mode="json") | alone)
     return renamed
+
+
+def rename_rows(rows: RowIdentity, names: Names) -> None:
+    """Rename the trades and allocations that a table's rows cite."""
+    cited = names.own | names.changed
+    rows.targets = tuple(_get(cited, one) for one in rows.targets)
+    rows.row_keys = tuple(_get(cited, one) for one in rows.row_keys)
+    rows.figures = _rename_figures(rows.figures, cited)
+    rows.history = tuple(_rename_figures(one, cited) for one in rows.history)
 
 
 def _rename_outline(outline: TradeOutline, names: Names) -> TradeOutline:

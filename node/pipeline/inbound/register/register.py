@@ -117,7 +117,8 @@ class ReferenceRegister:
             item, UnchangedSubmission | ParsedSubmission | DirectReply | UnresolvedMessage | NegativeStatus
         ):
             return NamedItem(item)
-        # The page cites names on the ledger, and the book of executions places a cumulative report.
+        # The page cites names on the ledger, which an upload has got from `upload_namer` in its preview.
+        # The book of executions places a cumulative report.
         if isinstance(client, StaffClient) or (item.name and client.is_cumulative(item.name)):
             return NamedItem(item)
         with suppress(ArchivedDayError):  # the matching waits for that day's file, and then decides
@@ -158,7 +159,7 @@ class ReferenceRegister:
         raw: StoredArrival | None,
         ready: ParsedSubmission,
     ) -> NamedItem:
-        claim = _with_rows(read_messages(client.institution, ready.submission.messages), ready.echo)
+        claim = with_rows(read_messages(client.institution, ready.submission.messages), ready.echo)
         if (
             claim.is_cancellation
             and not claim.is_table
@@ -179,7 +180,7 @@ class ReferenceRegister:
             self._reused.add(ready.source)
         if not names.doubts:
             return NamedItem(named, names.namesakes)
-        doubt = _build_doubt(claim, names.doubts)
+        doubt = build_doubt(claim, names.doubts)
         rejection = reject_doubt(client, named, doubt)
         return NamedItem(named, names.namesakes, rejection, _may_be_resend(claim))
 
@@ -195,7 +196,7 @@ class ReferenceRegister:
         own = dict.fromkeys(
             (reply.answer.to[0].reference, *claim.own, *(one.key for one in claim.trade.funds))
         )
-        claim = _with_rows(_with_stances(replace(claim, own=tuple(filter(None, own))), stances), reply.echo)
+        claim = with_rows(_with_stances(replace(claim, own=tuple(filter(None, own))), stances), reply.echo)
         names = self._open(connection, client, claim, is_resolved=is_resolved).name_all()
         named = reply if names.is_plain else rename_reply(outlined, names)
         if doubts := [one for one in names.doubts if not one.moves_date]:
@@ -230,7 +231,7 @@ class ReferenceRegister:
         else:  # its own reference is named once its counterparty is certain
             names.own, names.doubts = {}, [one for one in names.doubts if not one.moves_date]
         if names.doubts:
-            doubt, echo = _build_doubt(claim, names.doubts), client.echo(item.name, item.decoded)
+            doubt, echo = build_doubt(claim, names.doubts), client.echo(item.name, item.decoded)
             [problem] = client.locate_problems(
                 item.name, (item.decoded,), client.given(None, item.source), (doubt.problem,)
             )
@@ -376,7 +377,7 @@ def _may_be_resend(in_doubt: Claim) -> bool:
     return in_doubt.trade.trade_date is not None or in_doubt.is_acceptance
 
 
-def _with_rows(claim: Claim, echo: dict[str, str]) -> Claim:
+def with_rows(claim: Claim, echo: dict[str, str]) -> Claim:
     """Add what a table's rows say of their trade: its number is a citation if a row changes anything."""
     if IDENTITY not in echo and KEYED_ROWS not in echo:
         return claim
@@ -426,7 +427,7 @@ def _spread(stances: tuple[Stance, ...], names: Names, doubts: list[OpenCitation
     return tuple(dict.fromkeys(found))
 
 
-def _build_doubt(claim: Claim, doubts: list[OpenCitation]) -> Doubt:
+def build_doubt(claim: Claim, doubts: list[OpenCitation]) -> Doubt:
     """Say why a message is in doubt, and what it would say against each holder."""
     first = doubts[0]
     dated = [(one, one.claim.trade.trade_date) for one in first.between[:_LISTED_MAX]]

@@ -8,10 +8,12 @@ const one = (id) => document.getElementById(id);
 // It is told while the reader stays. Who keeps the address, or comes back to it, does not read it again.
 
 const NOTICE_PARAMETERS = ["told", "noted", "answered", "done", "waiting", "changed"];
-let asked = location.href; // the queue's filters change it
+// A form's result has an address of its own, and is brought up to date from the form's.
+const formAddress = /\/replies\/\w+$/.test(location.pathname) && new URLSearchParams(location.search).get("of");
+let asked = new URL(formAddress || location.href, location.href).href; // the queue's filters change it
 
 {
-  const kept = new URL(asked), notices = NOTICE_PARAMETERS.filter((name) => kept.searchParams.has(name));
+  const kept = new URL(location.href), notices = NOTICE_PARAMETERS.filter((name) => kept.searchParams.has(name));
   for (const name of notices) kept.searchParams.delete(name);
   if (notices.length) history.replaceState(history.state, "", kept);
 }
@@ -245,7 +247,9 @@ function endTyping(form, fresh) {
 
 async function check(form) {
   const number = ++checked;
-  const reply = await fetch(form.dataset.check, { method: "POST", body: new URLSearchParams(new FormData(form)) }).catch(() => null);
+  const body = new URLSearchParams(new FormData(form));
+  body.delete(PRESS);
+  const reply = await fetch(form.dataset.check, { method: "POST", body }).catch(() => null);
   if (!reply?.ok || number !== checked || !form.isConnected) return;
   const fresh = new DOMParser().parseFromString(await reply.text(), "text/html").querySelector("form[data-check]");
   const typed = [...form.querySelectorAll("input")].map((field) => [field, field.value]);
@@ -264,9 +268,11 @@ for (const field of document.querySelectorAll("form[data-typed] input:not([type=
 
 // ---- What was typed, and not sent ----------------------------------------------------------------------------
 // In another language the page is made anew, and what was typed goes along. It is there again, too, where the
-// reader loads the page once more, or comes back to it in this window.
+// reader loads the page once more, or comes back to it in this window. What was sent is there only after Back.
 
-const ALONG = "typed", LEFT = "left";
+const ALONG = "typed", LEFT = "left", POSTED = "posted", POSTED_MAX = 30;
+const randomName = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+const readPosted = () => JSON.parse(sessionStorage.getItem(POSTED) || "[]");
 const sent = new WeakSet();
 
 function typedHere() {
@@ -298,7 +304,8 @@ function keepTyped() {
 function bringBack() {
   const left = JSON.parse(sessionStorage.getItem(LEFT) || "{}"), along = JSON.parse(sessionStorage.getItem(ALONG) || "[]");
   sessionStorage.removeItem(ALONG);
-  for (const [action, name, value] of [...Object.values(left).flat(), ...along]) {
+  const posted = loaded?.type === "back_forward" && readPosted().find(([entry]) => entry === history.state?.entry)?.[1];
+  for (const [action, name, value] of [...posted || [], ...Object.values(left).flat(), ...along]) {
     const forms = [...document.forms].filter((form) => form.getAttribute("action") === action);
     const field = forms.map((form) => form.elements.namedItem(name)).find(Boolean);
     if (!field || field.value === value) continue;
@@ -314,9 +321,27 @@ window.addEventListener("pagehide", keepTyped);
 window.addEventListener("submit", (event) => { // after all that may hold it back
   if (event.defaultPrevented) return;
   const isOver = event.target.getAttribute("action") === "/sign-out"; // the next reader may be somebody else
+  if (event.target.getAttribute("method") === "post") preparePost(event.target);
   for (const form of isOver ? document.forms : [event.target]) sent.add(form);
-  if (isOver) sessionStorage.removeItem(LEFT);
+  if (isOver) for (const name of [LEFT, POSTED]) sessionStorage.removeItem(name);
 });
+
+// ---- A form that is posted ----------------------------------------------------------------------------------
+// All presses on one showing of a page have one name, by which the server knows a double click: form_replies.py.
+
+const PRESS = "press";
+let pressName = randomName();
+window.addEventListener("pageshow", ({ persisted }) => { if (persisted) pressName = randomName(); });
+
+function preparePost(form) {
+  const field = form.querySelector(`input[name=${PRESS}]`) || form.appendChild(document.createElement("input"));
+  Object.assign(field, { type: "hidden", name: PRESS, value: pressName });
+  for (const copy of form.querySelectorAll("input[data-copies]")) copy.value = new URLSearchParams(new FormData(one(copy.dataset.copies)));
+  if (sent.has(form)) return;
+  const entry = randomName();
+  history.replaceState({ ...history.state, entry }, "");
+  sessionStorage.setItem(POSTED, JSON.stringify([...readPosted(), [entry, typedHere()]].slice(-POSTED_MAX)));
+}
 
 // ---- Keys ---------------------------------------------------------------------------------------------------
 

@@ -23,7 +23,18 @@
 {
   const ROWS = 5;
   const form = document.getElementById("typed"), lines = document.getElementById("lines");
-  const names = lines.defaultValue.split("\n")[0].split("\t"), before = lines.value.split("\n").slice(1).filter(Boolean);
+  // A spreadsheet copies rows as lines, with tabs between the cells. A cell with a line end is quoted.
+  const copied = (text) => {
+    const rows = [[]];
+    for (const [, quoted, plain, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^\t\r\n]*))(\t|\r?\n|$)/g)) {
+      rows.at(-1).push(quoted === undefined ? plain : quoted.replaceAll('""', '"').replace(/\s+/g, " "));
+      if (end.endsWith("\n")) rows.push([]);
+      else if (end !== "\t") break;
+    }
+    return rows.filter((row) => row.some(Boolean));
+  };
+  const [names, ...before] = copied(lines.value); // a list that returns after an error may have its own columns
+  for (const row of before) while (names.length < row.length) names.push("");
   const table = document.createElement("table"), head = table.createTHead().insertRow(), body = table.createTBody();
 
   const named = (element, text, scope) => {
@@ -55,16 +66,6 @@
     return [row.sectionRowIndex, cells(row).indexOf(input)];
   };
 
-  // A spreadsheet copies rows as lines, with tabs between the cells. A cell with a line end is quoted.
-  const copied = (text) => {
-    const rows = [[]];
-    for (const [, quoted, plain, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^\t\r\n]*))(\t|\r?\n|$)/g)) {
-      rows.at(-1).push(quoted === undefined ? plain : quoted.replaceAll('""', '"').replace(/\s+/g, " "));
-      if (end.endsWith("\n")) rows.push([]);
-      else if (end !== "\t") break;
-    }
-    return rows.filter((row) => row.some(Boolean));
-  };
   body.addEventListener("paste", (event) => {
     const text = event.clipboardData.getData("text/plain");
     if (!/[\t\n]/.test(text.trimEnd())) return;
@@ -103,7 +104,7 @@
   form.addEventListener("submit", write);
 
   for (let row = 0; row < ROWS; row += 1) add();
-  before.forEach((line, row) => line.split("\t").slice(0, names.length).forEach((value, column) => { at(row, column).value = value; }));
+  before.forEach((values, row) => values.forEach((value, column) => { at(row, column).value = value; }));
   fit();
   const scroll = document.createElement("div"), more = document.createElement("button");
   scroll.className = "card scroll";

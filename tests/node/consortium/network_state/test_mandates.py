@@ -12,7 +12,7 @@ from node.consortium.network.act_mandates import DeclineRules, GrantMandate, Sig
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.rules.document import RulesDocument
-from node.core.rules.mandate import MandateBounds, MandateError, measure_change, parse_bounds
+from node.core.rules.mandate import MandateBounds, MandateError, measure_changes, parse_bounds
 from node.operations.governance.statements import build_statement
 
 TODAY, WEEK = date(2026, 11, 20), timedelta(days=7)
@@ -197,7 +197,7 @@ def test_only_the_counterparty_declines_and_only_once_all_members_can_read_it(le
     ],
 )
 def test_a_change_needs_the_whole_of_each_limit_that_it_widens(old, new, needed):
-    assert measure_change([old], new) == bounds(needed)
+    assert measure_changes([(old, new)]) == bounds(needed)
 
 
 @pytest.mark.parametrize(
@@ -218,7 +218,7 @@ def test_a_change_needs_the_whole_of_each_limit_that_it_widens(old, new, needed)
 )
 def test_all_else_needs_the_key(old, new):
     with pytest.raises(MandateError):
-        measure_change([old], new)
+        measure_changes([(old, new)])
 
 
 @pytest.mark.parametrize("text", ["USD", "0.05", "USD=-1", "USD=NaN", "ABC=1", "USD=1 usd=2"])

@@ -203,6 +203,10 @@ ODD = {
         "rules.commission.tariffs[2]",
         "never used",
     ),
+    "[rules.commission]\ntariffs = [{ currency = 'JPY', bands = [{}] }, { funds = ['F1'], bands = [{}] }]": (
+        "rules.commission.tariffs[2]",
+        "never used for trades in JPY",
+    ),
     "[rules.commission]\ntariffs = [{ venue = 'XTKS', bands = [{}] }]": (
         "rules.commission.tariffs",
         "fits no tariff",

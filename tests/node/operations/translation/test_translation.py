@@ -208,7 +208,8 @@ def test_a_missing_currency_is_a_marked_placeholder(symbol, target):
 
 def test_a_price_without_a_currency_is_not_compared():
     comparison = yakujo.compare(FILL, J)
-    assert (comparison.trades, comparison.problems[0].field) == ((), "15")
+    [trade] = comparison.trades
+    assert (trade.verdict, trade.broker, comparison.problems[0].field) == ("unpaired", (), "15")
 
 
 def test_two_files_of_one_side_are_refused():

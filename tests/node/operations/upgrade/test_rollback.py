@@ -15,6 +15,7 @@ from scenes.stores.plain_store import open_sqlite
 
 from node.consortium.network.loader import load_network
 from node.consortium.setup.settings import load_settings
+from node.core.base.version import PREVIOUS_MATCHING
 from node.core.store.seal import read_seal
 from node.core.store.store import STORE_FILE, StoreError, close_store, open_store
 from node.operations.upgrade.rollback import roll_back
@@ -80,7 +81,7 @@ def test_a_store_that_was_never_migrated_can_be_backed_up(release: str, tmp_path
 async def test_a_record_that_waits_for_the_firms_outdated_provider_closes_the_way_back(tmp_path: Path):
     served = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
     query = "INSERT INTO outbox (kind, body, sender) VALUES (?, x'', ?)"
-    async with running(in_folder(tmp_path, MemoryLedger(), {}, served)) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), {}, served, contract=PREVIOUS_MATCHING)) as scene:
         node = scene.sp2
         async with as_earlier_release(scene, scene.sp3, names=OF_0_9_0):
             await node.stop()
@@ -90,3 +91,10 @@ async def test_a_record_that_waits_for_the_firms_outdated_provider_closes_the_wa
                     connection.execute(query, (kind, lei))
             with pytest.raises(StoreError, match="wait for sp3"):
                 roll_back(node.settings, node.network, list)
+
+
+async def test_a_matching_version_that_the_previous_release_lacks_closes_the_way_back(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/10")) as scene:
+        await scene.sp1.stop()
+        with pytest.raises(StoreError, match="it lacks matching/10"):
+            roll_back(scene.sp1.settings, scene.sp1.network, list)

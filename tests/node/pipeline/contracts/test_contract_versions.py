@@ -181,7 +181,7 @@ async def test_each_node_says_once_what_it_has(scene: Scene):
             await restarted(scene.sp1)
             await scene.settled()
         await restarted(scene.sp1, make_handlers=ONLY_FIRST)
-        votable = tuple(one.id for one in installed_contracts().values())
+        votable = tuple(sorted(one.id for one in installed_contracts().values()))
         due = [act(InstalledContracts(contracts=ids)) for ids in (votable, (FIRST.id,))]
         await until(lambda: len(list_acts_of(scene.sp3, "sp1")) >= len(due))
         await scene.settled()

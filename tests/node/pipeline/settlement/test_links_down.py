@@ -143,7 +143,8 @@ async def test_a_cancelled_trade_never_leaves_and_a_held_one_delays_no_other(fir
 
     await firms.answer(2)
     firms.expect_only(2, 3)
-    assert await firms.read_queue() == []
+    [overruled] = await firms.read_queue()
+    assert "Pair it with the agreed trade CONFIRM-2" in overruled
 
 
 async def test_an_unapplied_correction_stops_the_queued_instructions_of_an_unchanged_trade(

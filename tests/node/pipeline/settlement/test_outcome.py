@@ -212,6 +212,7 @@ async def test_postponed_trade_is_due_by_its_old_instructions_and_is_owed_once(s
         text = await page.text("/cash?day=2026-11-25")
         old_day = await table(page, "/cash.csv?day=2026-11-25", person())
         new_day = await page.text("/cash?day=2026-11-27")
+    assert [one["Adjustment to agreed terms"] for one in old_day] == ["56972601", "28486300"]
     assert [one["Net received"] for one in old_day] == ["0", "0"]
     assert "+85,458,901" in text
     assert "you pay 85,458,903 yen net" in new_day

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import closing
+from datetime import timedelta
 from decimal import Decimal
 
 import pytest
@@ -11,6 +12,7 @@ from scenes.nodes.busy_provider import SONY, TOYOTA, build_provider, side
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.nodes.scene import running
 
+from adapters.clock import current_time
 from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.reporting.books.comparison import compare_block
 from node.reporting.books.figures import TradedShare
@@ -50,6 +52,7 @@ def outcome(view, file, **options):
 
 
 NET, ACTION = ("Net Amount", "400220"), ("Trade Ref,Action", "T9,NEW")
+PARTS = ("Principal,Commission,Net Amount", "400000,200,400220")
 
 
 @pytest.mark.parametrize(
@@ -62,6 +65,15 @@ NET, ACTION = ("Net Amount", "400220"), ("Trade Ref,Action", "T9,NEW")
         (NET, ["F1,101,2000,200220"], "quantity"),
         (NET, ["F2,100,2000,200220"], "not_booked not_agreed"),
         (NET, [], "not_booked"),
+        (NET, ["F1,100,2020,200220"], "price"),
+        (NET, ["F1,100,2001,200220"], "price"),
+        (NET, ["F1,100,2000.4,200220"], "agrees"),
+        (PARTS, ["F1,100,2000,200000,200,200220"], "agrees"),
+        (PARTS, ["F1,100,2000,200000,220,200220"], "agrees"),
+        (PARTS, ["F1,100,2000,200000,210,200220"], "agrees"),
+        (PARTS, ["F1,100,2000,200000,260,200220"], "amount"),
+        (PARTS, ["F1,100,2000,200000,20,200220"], "amount"),
+        (("Commission", "200"), ["F1,100,2000,210"], "amount"),
         (("Commission", "200"), ["F1,100,2000,250"], "amount"),
         (("Commission", "200"), ["F1,100,2000.01,200"], "price"),
         (("Settlement Date", "2026-11-25"), ["F1,100,2000,2026-11-26"], "settlement_date"),
@@ -183,6 +195,53 @@ async def test_a_bonds_price_difference_is_in_percent(view):
     agreed = TradedShare(bond._replace(price=Decimal("0.98")), "T1", TradeLineState.AGREED)
     [found] = compare_block([bond], [agreed], is_complete=True)
     assert (found.figure.in_books, found.figure.in_trades) == ("98.515625", "98")
+
+
+async def test_a_bonds_price_of_par_is_no_rounding_beside_an_equal_net_amount(view):
+    bond = read_blotter(view, INVESTOR, f"{MIXED}93815.25".encode()).rows[0]
+    agreed = TradedShare(bond, "T1", TradeLineState.AGREED)
+    [found] = compare_block([bond._replace(price=Decimal(1))], [agreed], is_complete=True)
+    assert (found.figure.in_books, found.figure.in_trades) == ("100", "98.515625")
+
+
+@pytest.mark.parametrize("name", ["gross", "accrued"])
+async def test_a_part_that_contradicts_an_equal_net_amount_differs(view, name):
+    bond = read_blotter(view, INVESTOR, f"{MIXED}93815.25".encode()).rows[0]
+    wrong = bond._replace(amounts=bond.amounts | {name: bond.amounts[name] + 90})
+    [found] = compare_block([wrong], [TradedShare(bond, "T1", TradeLineState.AGREED)], is_complete=True)
+    assert found.figure.field == name
+
+
+def write_dated(*rows):
+    """Write rows such as "20 sony T1": the day of November, the trade, and its number."""
+    trades = {
+        "sony": f"{SONY},F1,200,2000",
+        "toyota": f"{TOYOTA},F1,100,2000",
+        "more": f"{TOYOTA},F1,700,2000",
+    }
+    cells = (f"{one} ".split(" ")[:3] for one in rows)
+    lines = (f"2026-11-{day},BRKAJPJT,Buy,JPY,{trades[name]},{number}" for day, name, number in cells)
+    return "\n".join([f"{HEAD},Trade Ref", *lines, ""]).encode()
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "days_left"),
+    [
+        (["20 sony", "19 toyota"], ["20 sony", "20 toyota"], []),
+        (["20 sony X1", "19 more X2"], ["20 sony X1", "20 toyota X2"], []),
+        (["20 sony", "19 more"], ["20 sony", "20 toyota"], [19]),  # another trade
+        (["20 sony", "19 toyota", "19 more"], ["20 sony", "20 toyota"], [19]),  # only one has moved
+        (["20 sony", "20 toyota", "19 toyota"], ["20 sony", "20 toyota"], [19]),  # it was there already
+        (["19 sony", "19 toyota"], ["20 sony", "20 toyota"], [19, 19]),  # the same trades on the next day
+        (["18 toyota", "19 more"], ["19 more", "20 sony", "20 toyota"], [19, 18]),  # a rolling export
+    ],
+)
+async def test_a_blotter_with_a_corrected_date_replaces_the_earlier_one(view, first, second, days_left):
+    received = current_time()
+    assert compare_file(view, INVESTOR, write_dated(*first), received=received).differences
+    result = compare_file(view, INVESTOR, write_dated(*second), received=received + timedelta(seconds=1))
+    assert [one.trade_date.day for one in result.differences] == days_left
+    assert len(result.status.blotters) == 1 + bool(days_left)
 
 
 async def test_a_japanese_list_of_blocks_agrees_and_the_broker_at_the_same_provider_sees_nothing(view):

@@ -261,3 +261,24 @@ def test_an_open_trade_without_amounts_hides_no_wrong_amount():
     ]
     [found] = compare_block([book(agreed._replace(surplus=1000)), book(allocated)], lines, is_complete=True)
     assert found.figure[1:] == ("net", "601660", "600660")
+
+
+@pytest.mark.parametrize("names_funds", [True, False])
+@pytest.mark.parametrize(
+    ("first", "second", "field"),
+    [
+        ({"quantity": 2000}, {"quantity": 2000}, "quantity"),
+        ({"surplus": 50_000}, {"surplus": -50_000}, "net"),
+        ({"quantity": 3000}, {"quantity": 1000}, "quantity"),
+    ],
+)
+def test_errors_that_cancel_out_are_found_under_the_trades_numbers(first, second, field, names_funds):
+    trades = [Row("T1", "A", 1000, 2000), Row("T2", "A", 3000, 2000)]
+    lines = [TradedShare(book(one, one.trade), one.trade, TradeLineState.INSTRUCTED) for one in trades]
+    rows = [
+        one._replace(fund="A" * names_funds, **error)
+        for one, error in zip(trades, (first, second), strict=True)
+    ]
+    found = compare_block([book(one, one.trade) for one in rows], lines, is_complete=True)
+    assert [(one.figure.field, one.lines[0].trade) for one in found] == [(field, "T1"), (field, "T2")]
+    assert compare_block([book(one, f"own {one.trade}") for one in rows], lines, is_complete=True) == []

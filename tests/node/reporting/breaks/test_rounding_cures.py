@@ -9,7 +9,7 @@ from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 from canonical.contracts import NEWEST
 from canonical.rules import Rules
 from canonical.rules.reading import read_rules
-from node.core.rules.mandate import measure_change, parse_bounds
+from node.core.rules.mandate import measure_changes, parse_bounds
 from node.core.rules.rounding_term import build_rounding_term, describe_loss, fit_to_mandate
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, withdraw_cure
 from node.reporting.breaks.cures import CURES, choose_step, describe_cure, name_cause
@@ -84,7 +84,9 @@ def test_rounded_fees_are_cured_within_a_mandate_from_matching_8_on(rules, broke
     cured = apply_cure(rules, RuleCure(found))
     sent = (broker, broker.replace("301", "302"))
     assert [match_fees(cured, one, manager).status for one in sent] == ["MAGR", "MISM"]
-    assert measure_change([rules], apply_cure(rules, RuleCure(found[:1]))) == parse_bounds([f"JPY={limit}"])
+    assert measure_changes([(rules, apply_cure(rules, RuleCure(found[:1])))]) == parse_bounds(
+        [f"JPY={limit}"]
+    )
     assert find_rounding(match_fees(rules, broker, manager, "matching/7")) == ()
 
 
@@ -227,7 +229,7 @@ def test_the_term_narrows_nothing_and_states_the_loss_under_the_whole_rules(net,
 def test_the_term_stays_within_a_mandate_that_covers_the_difference(mandate, needed):
     term = build_rounding_term(Rules(), ["USD", "JPY"], with_fees=True)
     cure = RuleCure(fit_to_mandate(term, CENT.tolerances, parse_bounds(mandate)))
-    assert measure_change([Rules()], apply_cure(Rules(), cure)) == parse_bounds(needed)
+    assert measure_changes([(Rules(), apply_cure(Rules(), cure))]) == parse_bounds(needed)
 
 
 @pytest.mark.parametrize(

@@ -18,6 +18,7 @@ from scenes.settlement.custodians import custodian_settings
 from scenes.settlement.instructed_custodians import Custodians
 from scenes.trading.corrected_tariffs import nets
 
+from adapters.clock import epoch_microseconds
 from canonical.contracts import NEWEST
 from node.consortium.setup.page_settings import ApprovalSettings, PageSettings
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
@@ -116,7 +117,7 @@ class Firms:
 
 
 @asynccontextmanager
-async def open_firms(folder, broker=None, manager=None):
+async def open_firms(folder, broker=None, manager=None, clock=epoch_microseconds):
     """Run both firms with these clients: by default FIX, and the shipped CSV layout."""
     scene, network = in_folder(folder, MemoryLedger(), {}), founded(SERVED, NEWEST)
     sides = (
@@ -124,7 +125,7 @@ async def open_firms(folder, broker=None, manager=None):
         (scene.sp2, INVESTOR, manager or client("investor")),
     )
     for node in scene.nodes.values():
-        node.network = network
+        node.network, node.clock = network, clock
     for node, lei, own in sides:
         rejecting = own.model_copy(update={"unknown_code_wait_seconds": 0})
         node.clients = (rejecting, custodian_settings("mt", {}, institution=lei))

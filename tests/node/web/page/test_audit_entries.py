@@ -33,6 +33,7 @@ async def test_the_trail_names_who_uploaded_a_signed_rule_change(sides: rule_cha
     text = plain((await manager.get("/audit")).text)
     assert f"Upload of a signed rule change {entry['counterparty']}" in text
     assert "Version of the rules" in text
+    assert "Each fund / Net amountequalthe broker&#39;s figure at most 1 below and 1 above" in text
     assert (await manager.get("/")).status == 200
 
 

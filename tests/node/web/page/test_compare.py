@@ -18,11 +18,13 @@ from scenes.page.acting_firms import firms
 from scenes.page.chromium import barriers, chromium, signed_in
 from scenes.page.page_forms import confirmed
 from scenes.page.page_users import person
+from scenes.peers import folder_scene
 from scenes.settlement.custodians import custodian_settings
 from scenes.tooling.waits import while_progressing
 from scenes.trading.amended_trades import figures, report
 from scenes.trading.trades import message
 
+from adapters.links.folder.link import FolderLink
 from canonical.contracts import NEWEST
 from node.consortium.setup.settings import SettingsError
 from node.pipeline.clients.blotter_folder import BlotterFolder
@@ -257,6 +259,24 @@ async def test_an_unbooked_instruction_is_first_on_today_and_on_its_trade_in_a_b
         await tab.screenshot(path=tmp_path / "trade.png")
         assert text in await tab.locator(".why.ours").inner_text()
         assert await barriers(tab) == []
+
+
+async def test_a_blotter_and_its_correction_come_through_a_folder(books, tmp_path):
+    await books.agree(1000, allocates=True)
+    await books.agree(1100, allocates=True)
+    node, folder, last = books.firm.node, folder_scene.client_in(tmp_path, "investor"), books.rows.pop()
+    async with folder_scene.running(FolderLink([folder], folder_scene.never_too_large), node.link.receive):
+        folder_scene.drop(folder, "books.csv", books.file(last.replace("11-20", "11-19")))
+        books.rows.append(last)
+        assert {one["books"]["kind"] for one in (await books.expect("differs"))["items"]} == {
+            "not_booked",
+            "not_agreed",
+        }
+        folder_scene.drop(folder, "corrected.csv", books.file())
+        assert [one["file"] for one in (await books.expect("agrees"))["books"]["blotters"]] == [
+            "corrected.csv"
+        ]
+    await books.see("Agrees with your books")
 
 
 async def test_only_a_client_that_sends_tables_can_send_blotters(scene):

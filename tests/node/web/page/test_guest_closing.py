@@ -45,7 +45,7 @@ async def test_a_closed_guest_has_no_users_and_no_new_trades(provider: Provider)
     assert "Open trades with Tsuga: 1. Held or live instructions: 2." in (await lead.get(change)).text
     assert await provider.approve("sato") == "done"
     assert "Closed" in (await clerk.get(SETTINGS)).text
-    assert (await user.get("/")).to.startswith(("/sign-in", "/guest"))
+    assert "your access may have been closed" in (await user.get((await user.get("/")).to)).text
     assert (await provider.page.browser().get(f"/sign-in/{link}")).status == 410
     await send(provider, report("T2"))
     assert "the guest Tsuga is closed" in list_delivered_texts(node, "broker")[-1]

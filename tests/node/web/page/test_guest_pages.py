@@ -207,7 +207,7 @@ async def test_a_guest_signs_in_by_mail_until_its_address_is_replaced(provider: 
         in (await clerk.post(SETTINGS, **first_form(stale, "seen")[1], addresses=ADDRESS)).text
     )
     assert provider.mailbox("who@else.example") == []
-    assert (await user.get("/")).to.startswith("/sign-in")
+    assert (await user.get("/")).to == "/guest?ended=1"
 
 
 async def test_every_route_as_another_guest_and_another_sponsor(provider: Provider):

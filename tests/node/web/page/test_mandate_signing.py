@@ -2,72 +2,34 @@
 
 import html
 import re
-from collections.abc import AsyncIterator
 from datetime import timedelta
 from decimal import Decimal
-from pathlib import Path
 
 import pytest
-import pytest_asyncio
-from rule_change_scene import SINCE, Sides, propose, serve_sides, sign_in
-from scenes.ledger.forged_blocks import act, publish_entries
+from mandate_scene import BROKERS, ask, audit_all, grant, sides, sign_at_both
+from rule_change_scene import SINCE, Sides, propose, sign_in
 from scenes.messages.messages import block, file, report
-from scenes.nodes.memory_ledger import MemoryLedger
-from scenes.nodes.network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, client, identity_of, keys_of
-from scenes.nodes.scene import DAY, in_folder
+from scenes.nodes.network_setup import BROKER, INVESTOR, keys_of
+from scenes.nodes.scene import DAY
 from scenes.page.chromium import barriers, chromium, signed_in
-from scenes.page.page_users import let_in, person
-from scenes.settlement.custodians import custodian_settings
-from scenes.stores.audits import own
 from scenes.trading.calculated_trades import instructed, send
 
 from canonical.encoding import canonical_bytes
 from node.consortium.encryption.document import DocumentDisclosure
-from node.consortium.network.act_mandates import GrantMandate
 from node.core.keys.keyring import KeyRing
 from node.core.rules.document import RulesDocument
 from node.core.rules.mandate import parse_bounds
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure
-from node.core.store.store import STORE_FILE
 from node.operations.governance.decisions import read_decisions
 from node.operations.governance.staff_acts import load_note
-from node.operations.governance.statements import build_statement
 from node.operations.proofs.disclosure import read_proven_content
 from node.operations.proofs.export import prove
 from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
-from node.reporting.audit.audit import audit
 from node.reporting.inspection.rule_proposals import list_others_drafts
 from node.workflow.action_handlers import rule_signatures
 
 pytestmark = pytest.mark.asyncio
-BROKERS = {"sato": person("sato", BROKER, "act", "approve"), "kato": person("kato", BROKER, "approve")}
-MANAGERS = {
-    "tanaka": person("tanaka", INVESTOR, "act", "approve"),
-    "suzuki": person("suzuki", INVESTOR, "approve"),
-    "clerk": person("clerk", INVESTOR, "act"),
-    "reader": person("reader", INVESTOR),
-    "rival": person("rival", RIVAL, "act", "approve"),
-}
-
-
-@pytest_asyncio.fixture
-async def sides(tmp_path: Path) -> AsyncIterator[Sides]:
-    """Two firms with a trade that differs by one yen, and one that differs by fifty."""
-    scene = in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)
-    scene.sp2.clients = (client("investor"), custodian_settings("mt", {}))
-    async with serve_sides(scene) as found:
-        let_in(scene.sp1.folder, *BROKERS.values())
-        let_in(scene.sp2.folder, *MANAGERS.values())
-        await send(scene, "broker", report("T1", commission="56911"), report("T2", commission="56960"))
-        await send(scene, "investor", file(block("T1"), block("T2")))
-        yield found
-
-
-async def grant(sides: Sides, *tolerances: str, number: int = 1, future_tariffs: bool = False) -> None:
-    node, bounds = sides.scene.sp3, parse_bounds(tolerances, future_tariffs=future_tariffs)
-    for lei in (BROKER, INVESTOR):
-        statement = build_statement(GrantMandate, identity_of(lei), node.network, number, bounds=bounds)
-        await publish_entries(sides.scene, node, act(statement))
+__all__ = ["sides"]
 
 
 def tolerating(sides: Sides, yen: int) -> str:
@@ -80,35 +42,12 @@ def tolerating(sides: Sides, yen: int) -> str:
     ).decode()
 
 
-async def ask(sides: Sides, name: str, about: str, **what):
-    node = sides.scene.sp1 if name in BROKERS else sides.scene.sp2
-    response = await node.desk.handle_as((BROKERS | MANAGERS)[name], about, what)
-    await sides.scene.settled()
-    return response
-
-
 async def read(sides: Sides, name: str, path: str = "/rules") -> str:
     page = sides.broker if name in BROKERS else sides.manager
     await page.look()
     response = await (await sign_in(page, name)).get(path)
     assert response.status == 200
     return response.text
-
-
-async def sign_at_both(sides: Sides, document: str) -> list[str]:
-    """Have both firms begin with the same rules before either has seen the other's."""
-    ids = [
-        (await ask(sides, name, "sign rules", document=document)).more["id"] for name in ("tanaka", "sato")
-    ]
-    return [
-        (await ask(sides, name, "answer rules", id=one, approve=True)).status
-        for name, one in zip(("suzuki", "kato"), ids, strict=True)
-    ]
-
-
-async def audit_all(sides: Sides) -> None:
-    for node in sides.scene.nodes.values():
-        assert (await audit(node.folder / STORE_FILE, node.network, own(node.sp))).findings == ()
 
 
 async def test_each_person_signs_from_today_and_only_the_rounding_goes_on(sides: Sides):

@@ -237,7 +237,9 @@ async def test_a_removal_ends_the_users_proposals(tmp_path: Path, remover: str):
         await propose(clerk, "3")  # a request that was under way
         assert list_pending() == (["2"], ["2"])
         query = "SELECT content ->> 'person' FROM standing_change WHERE content ->> 'said' = 'answered'"
-        assert node.rows(query) == [(remover,)] * 2
+        assert node.rows(query) == [("(node)",)] * 2
+        query = "SELECT DISTINCT deed ->> 'person', deed ->> 'messages' FROM deed WHERE id LIKE 'answer:%'"
+        assert node.rows(query) == [(remover, "author_removed")]
 
         await firm.propose("ann", action="add", name="clerk", full_name="Another Clerk", act="Y")
         await firm.approve("bob")

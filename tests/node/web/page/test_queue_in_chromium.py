@@ -71,7 +71,7 @@ async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path, brows
             await press(tab, "1")
             await tab.wait_for_url("/")
             await press(tab, *"jx" * 4, "a", "Enter")  # the rest of the trades at once
-            await tab.wait_for_url("/bulk")
+            await tab.wait_for_url(re.compile("/bulk$|of=%2Fbulk$"))
             await tab_to(tab, r"Accept their figures \(4\)")
             await press(tab, "Enter")
             await return_to_queue(tab)
@@ -97,7 +97,7 @@ async def test_a_clerk_rejects_and_cancels_by_keyboard_alone(tmp_path: Path, bro
             await press(tab, *"jxjx", "a")
             await tab_to(tab, "Not our trades")
             await press(tab, "Enter")
-            await tab.wait_for_url("/bulk")
+            await tab.wait_for_url(re.compile("/bulk$|of=%2Fbulk$"))
             await tab_to(tab, r"Not our trades \(2\)")
             await press(tab, "Shift+Tab")
             await tab.keyboard.type("no such order\n")

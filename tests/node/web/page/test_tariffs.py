@@ -184,7 +184,7 @@ async def test_an_older_network_signs_no_tariffs_until_the_vote(tmp_path: Path):
     ) as old:
         manager = await sign_in(old.manager, "tanaka")
         refused = text_of(await press(manager, "request", {"since": "2026-11-24"}))
-        assert "not matching/7: sign rules once the members have voted for matching/9" in refused
+        assert "not matching/7: sign rules once the members have voted for matching/10" in refused
         assert "0,005" in (await press(manager, "csv", {"1.per_share": "0,005"})).text
         assert "1,,,,,,10 bp," in (await manager.get(f"{EDITOR}/tariffs.csv")).text
 

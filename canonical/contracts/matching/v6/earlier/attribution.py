@@ -18,10 +18,10 @@ from canonical.contracts.matching.v6.attribution import (
 )
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.links import is_other_order
-from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     list_agreed_sides,
 )
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import is_confirmed_singly
 from canonical.contracts.matching.v6.statement import Statement, collect_accounts, read_statement

@@ -5,7 +5,7 @@ from decimal import Decimal
 from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.features import Feature
-from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.single_funds import sends_singly
 from canonical.contracts.matching.v6.statement import collect_accounts
 from canonical.contracts.matching.v6.storage import Change, account_key

@@ -7,7 +7,8 @@ from canonical.contracts.matching.v6.executions import list_reports, sum_reports
 from canonical.contracts.matching.v6.features import Feature
 from canonical.contracts.matching.v6.links import filter_orders, name_orders
 from canonical.contracts.matching.v6.orders import is_fully_allocated, list_open, look_up_orders
-from canonical.contracts.matching.v6.pairing import is_same_deal, pair_sides
+from canonical.contracts.matching.v6.pairing import pair_sides
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.message import Role
 

@@ -8,11 +8,11 @@ from canonical.contracts.matching.v6.links import contradict
 from canonical.contracts.matching.v6.pairing import (
     Rank,
     collect_quantities,
-    is_same_deal,
     iter_open_counterparts,
     pair_sides,
     rank_pair,
 )
+from canonical.contracts.matching.v6.same_trade import is_same_deal
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import (
     any_contradict,

@@ -1,0 +1,10 @@
+"""The entry point of matching/10."""
+
+from canonical.contracts.matching.v6.contract import apply_version
+from canonical.contracts.state import Decision, Entry, View
+from canonical.rules.versions import RulesOn
+
+
+def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
+    """Apply one entry: accept all of its messages, or reject it with the reasons."""
+    return apply_version(10, view, entry, rules, contract)
