@@ -54,10 +54,8 @@ def draw_habits(chance: Random) -> Habits:
     # An affirmed block of one fund is a whole trade.
     manager = chance.choice(MANAGER_STYLES[:-1] if broker == "fund blocks" else MANAGER_STYLES)
     broker_order, manager_order, cites, reports = (chance.random() < one for one in (0.5, 0.5, 0.25, 0.25))
-    # Blocks of one fund would each get a share of the order's report.
-    reports = reports and broker_order and broker != "fund blocks"
-    reports = reports and (broker, manager) != ("running totals", "fund blocks")
-    return Habits(broker, manager, broker_order, manager_order, cites and manager != "fund blocks", reports)
+    cites, reports = cites and manager != "fund blocks", reports and broker_order
+    return Habits(broker, manager, broker_order, manager_order, cites, reports)
 
 
 def draw_day(seed: int) -> list[RoundTrade]:

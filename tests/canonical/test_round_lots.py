@@ -5,7 +5,7 @@ from itertools import permutations
 import pytest
 from round_days import TOLERANT, draw_day, find_fault, play_day
 from scenes.trading.order_desks import BOTH, Desks, nets
-from scenes.trading.trades import BROKER
+from scenes.trading.trades import BROKER, INVESTOR
 
 THREE = {"F1": 1000, "F2": 1000, "F3": 1000}
 
@@ -191,3 +191,60 @@ def test_a_corrected_uncited_confirmation_repeats_its_report():
     desks.confirm({"F2": 400}, cites="", replaces="WF2")
     desks.allocate({"F2": 400}, orders="", name="J2")
     assert (desks.agreed, desks.still_open, desks.rejections) == (nets(BOTH, "10"), ["J2"], [])
+
+
+def test_an_agreed_confirmation_is_amended_although_a_report_has_its_new_line():
+    desks = Desks(agreeing={"own_figures_first": False})
+    desks.confirm({"F2": 300}, cites="")
+    desks.affirm("KF2")
+    desks.report(orders="")
+    desks.confirm({"F2": 400}, cites="", name="N", replaces="KF2")
+    desks.send(INVESTOR, "change_response", "R", answers="NF2", agreed=True)
+    assert {"CANC", "CANA"}.isdisjoint(one.status for one in desks.results)
+
+
+def test_confirmations_stay_with_their_reports_while_further_allocations_may_add_up():
+    desks = Desks()
+    desks.fill("a", 700)
+    desks.fill("b", 300)
+    desks.confirm(orders="ab", cites="")
+    assert desks.allocate({"F1": 600}, orders="", name="J1") is None
+    assert desks.allocate({"F2": 400}, orders="", name="J2") == "MAGR"
+    assert (desks.agreed, len(desks.records), desks.still_open) == (nets(BOTH, "10"), 1, [])
+
+
+def send_fund_blocks(order, executed=1000, price="10", funds=BOTH, cited="a"):
+    """Send an order's report, one AS for each fund, and one J."""
+    desks = Desks()
+    for one in order:
+        if one == "8":
+            desks.fill(quantity=executed, price=price)
+        elif one == "J":
+            desks.allocate(funds, orders=cited)
+        else:
+            desks.report({one: BOTH[one]}, name=f"S{one}")
+    return desks
+
+
+@pytest.mark.parametrize("cited", ["a", ""])
+def test_blocks_of_one_fund_are_agreed_with_their_orders_report(cited):
+    for order in permutations(("8", "J", *BOTH)):
+        desks = send_fund_blocks(order, cited=cited)
+        assert (desks.agreed, desks.rejections) == (nets(BOTH, "10"), []), order
+
+
+@pytest.mark.parametrize(
+    "wrong", [{"executed": 900}, {"price": "10.5"}, {"funds": {"F1": 400, "F2": 600}}], ids=str
+)
+@pytest.mark.parametrize("order", [("8", "J", *BOTH), ("8", *BOTH, "J")])
+def test_blocks_of_one_fund_that_differ_from_report_or_allocation_are_not_agreed(order, wrong):
+    assert send_fund_blocks(order, **wrong).agreed == []
+
+
+def test_joined_blocks_of_one_fund_are_corrected_one_by_one():
+    desks = send_fund_blocks(("8", "J", *BOTH))
+    desks.correct("a", 1000, "11")
+    for fund, quantity in BOTH.items():
+        desks.report({fund: quantity}, "11", name=f"N{fund}", replaces=f"S{fund}")
+    desks.allocate(BOTH, "11", name="J2", replaces="J")
+    assert (desks.agreed, desks.rejections, desks.still_open) == (nets(BOTH, "11"), [], [])

@@ -26,6 +26,7 @@ Execution reports:
     executions, booking, orders         read them, as they are booked, and of several orders
     order_totals, order_shares,         an order's blocks against its report; each block's share; blocks that
     unnamed_blocks                      name no order
+    order_pieces                        joins what is left of an order that is sent fund by fund
     order_changes, released_reports     later reports; those of a cancelled trade
 
 An agreed trade changes:

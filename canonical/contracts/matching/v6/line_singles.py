@@ -138,7 +138,7 @@ def _iter_offers(
             has = Allocation.has_exactly if allocation.has_exactly(one.lines) else Allocation.has
             is_contested = holder is not None and has(holder, one.lines)
             if side.block is not None:
-                is_free = not is_contested and _is_beyond_block(book, one, other)
+                is_free = not is_contested and _is_beyond_block(book, one, other, investor)
             elif holder is not None and is_contested:
                 is_incomplete = not holder.needed <= holder.read_keys(side.lines)
                 is_free = is_incomplete and rank_pair(side, holder.side) <= rank_pair(side, investor)
@@ -149,13 +149,15 @@ def _iter_offers(
     yield from sorted(found, key=lambda one: (one[1], -allocation.rate_statement(one[0].statement)))
 
 
-def _is_beyond_block(book: Book, single: Single, investor: TradeSide | None) -> bool:
+def _is_beyond_block(book: Book, single: Single, investor: TradeSide | None, taker: TradeSide) -> bool:
     """Return whether a confirmation is no part of the notice that it has joined, which `investor` allocates.
 
-    Otherwise it stays, so that a difference from the notice is a break.
+    Otherwise it stays, so that a difference from the notice is a break. taker: the allocation with its line.
     """
     side = single.side
-    if is_reported_alone(side) and (book.has(Feature.SAME_TRADE) or _has_other_price(book, single, side)):
+    # An allocation of one fund may be only the first of those that add up to the report.
+    is_block = book.has(Feature.SAME_TRADE) and not allocates_singly(taker.headers)
+    if is_reported_alone(side) and (is_block or _has_other_price(book, single, side)):
         return True  # the order's total is still compared with the report
     if investor is None:  # the notice reports only one of its orders
         noticed = name_orders(link for one in side.headers if one.block for link in one.links)

@@ -48,7 +48,8 @@ from canonical.contracts.matching.v6.line_sets import (
     switch_pair,
 )
 from canonical.contracts.matching.v6.line_singles import pair_at_other_price, take_singles
-from canonical.contracts.matching.v6.links import contradict
+from canonical.contracts.matching.v6.links import contradict, filter_orders
+from canonical.contracts.matching.v6.order_pieces import join_pieces
 from canonical.contracts.matching.v6.orders import books_report
 from canonical.contracts.matching.v6.pairing import (
     Rank,
@@ -125,7 +126,15 @@ def _regroup(book: Book, side: TradeSide) -> bool:
             has_changed |= _complete(book, Allocation(book, investor), side)
         if _is_settled(book, side):
             break
-    return has_changed
+    return _join_orders(book, [side] if side.role is Role.BROKER else near) or has_changed
+
+
+def _join_orders(book: Book, brokers: Sequence[TradeSide]) -> bool:
+    """Try to join the leftover pieces of some sides' orders, each order once."""
+    if not book.has(Feature.SAME_TRADE):
+        return False
+    by_order = {tuple(filter_orders(one.links)): one for one in brokers if book.find(one.id) and one.lines}
+    return any(join_pieces(book, one) for one in by_order.values())
 
 
 def _measure_gap(book: Book, broker: TradeSide, investor: TradeSide) -> Decimal:

@@ -403,7 +403,7 @@ def _list_equal_allocations(book: Book, investor: TradeSide, orders: Sequence[st
         and name_orders(one.links) == name_orders(investor.links)
         and not _is_covered(book, one)
     ]
-    return [investor, *others] if others and _make_one_block([investor, *others]) else [investor]
+    return [investor, *others] if others and make_one_block([investor, *others]) else [investor]
 
 
 def _is_covered(book: Book, investor: TradeSide | None) -> bool:
@@ -436,7 +436,7 @@ def _merge_allocations(book: Book, side: TradeSide) -> None:
         and _has_price(book, broker, one)
     ]
     quantity = Decimal(broker.get_figure("quantity") or 0)
-    if len(pieces) > 1 and all(sum_funds(one) < quantity for one in pieces) and _make_one_block(pieces):
+    if len(pieces) > 1 and all(sum_funds(one) < quantity for one in pieces) and make_one_block(pieces):
         merge_sides(book, broker, *pieces)
 
 
@@ -469,7 +469,7 @@ def _make_affirmed_block(book: Book, allocations: Sequence[TradeSide], orders: S
     """Return whether some allocations have exactly the funds of a block that affirmation alone has agreed."""
     funds = {fund for allocation in allocations for fund in collect_quantities(allocation)}
     cards = look_up_orders(book, orders)
-    if not _make_one_block(allocations):
+    if not make_one_block(allocations):
         return False
     agreed = (
         book.get(card.half) for card in cards if (card.role, card.standing) == (Role.BROKER, Standing.AGREED)
@@ -519,7 +519,7 @@ def _has_price(book: Book, broker: TradeSide, side: TradeSide) -> bool:
     return bool(broker.block and side.block and book.fits_average(broker.terms, broker.block, side.block))
 
 
-def _make_one_block(allocations: Sequence[TradeSide]) -> bool:
+def make_one_block(allocations: Sequence[TradeSide]) -> bool:
     """Return whether some allocations have one price, equal terms and different funds."""
     unformatted = {"order_format": None}  # each fund may have its own
     if len({(one.get_figure("price"), one.terms.model_copy(update=unformatted)) for one in allocations}) > 1:

@@ -43,7 +43,7 @@ from canonical.contracts.matching.v6.repetition import (
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
 from canonical.contracts.matching.v6.side import SupersededPart, TradeSide
-from canonical.contracts.matching.v6.single_funds import is_split_up, total_investor_block
+from canonical.contracts.matching.v6.single_funds import absorb_side, is_split_up, total_investor_block
 from canonical.contracts.matching.v6.statement import (
     Adjustment,
     Reason,
@@ -148,11 +148,10 @@ class Processor:
         book, new = self._book, read_statement(message, incoming.source)
         responses = list[Response]()
         given = group_links(list_given_links(message)) if side is None else {}
-        # An uncited confirmation that was alone may repeat a report once it is corrected.
-        is_loose = side is None or (
-            book.has(Feature.SAME_TRADE) and not (side.headers or side.counterpart or message.links)
-        )
+        is_loose = side is None or (not message.links and _was_loose(book, side))
         if is_loose and new.is_single and (reported := find_reported_side(book, new, given)):
+            if side is not None:
+                absorb_side(book, reported, side)
             side = reported
             statements, responses = drop_from_reports(side, new)
             if side.is_locked:
@@ -492,6 +491,12 @@ class Processor:
         book.register.retire(*(one.source for one in own.statements if one.has_amounts))
         book.restate(own, (*(one for one in own.statements if not one.has_amounts), adoption))
         return own
+
+
+def _was_loose(book: Book, side: TradeSide) -> bool:
+    """Return whether a side had only a replaced message and no trade, so that a report may take it."""
+    is_alone = not (side.headers or side.counterpart or side.was_agreed)
+    return book.has(Feature.SAME_TRADE) and is_alone and side.phase is Phase.OPEN
 
 
 def _list_lasting_reports(book: Book, side: TradeSide) -> list[Source]:

@@ -25,12 +25,14 @@ from canonical.contracts.matching.v6.same_trade import (
     outline_side,
 )
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import LISTED_MAX, Header, LinksByKind, Singles, economics_keys
 from canonical.identifiers import LinkKind
 from canonical.message import Kind, Role
 from canonical.trade import Terms
 
 _SPLITS: Final = (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION)
+_BLOCK_FIGURES: Final = ("quantity", "price", "currency")
 
 
 def is_split_up(headers: Sequence[Header]) -> bool:
@@ -77,6 +79,7 @@ def total_broker_blocks(book: Book, continued: Collection[str]) -> None:
     for side in book.list_touched():
         if side.role is Role.BROKER and side.block is not None and not side.is_locked:
             drop_running_totals(book, side)
+            drop_fund_blocks(book, side)
             blocks = (
                 {one.source.raw for one in each if one.block}
                 for each in (side.headers, side.stored.statements)
@@ -97,6 +100,32 @@ def drop_running_totals(book: Book, side: TradeSide) -> None:
     if totals and list_reports(side.headers):
         book.register.retire(*totals)
         book.restate(side, [one for one in side.statements if one.source not in totals])
+
+
+def drop_fund_blocks(book: Book, side: TradeSide) -> None:
+    """Read several blocks of one fund beside an execution report as its single confirmations."""
+    stating = [one for one in side.headers if one.funds]
+    raws = {one.source.raw for one in stating if one.block}
+    if not (book.has(Feature.SAME_TRADE) and raws and len(stating) > 1 and list_reports(side.headers)):
+        return
+    blocks = [one for one in side.statements if one.source.raw in raws and one.lines]
+    if any(one.funds > 1 for one in stating) or not all(map(_is_own_block, blocks)):
+        return
+    notices = [one.source for one in side.headers if one.source.raw in raws and not one.funds]
+    book.register.retire(*notices)
+    kept = (one for one in side.statements if one.source not in notices)
+    book.restate(side, [_drop_block(one) if one in blocks else one for one in kept])
+
+
+def _is_own_block(statement: Statement) -> bool:
+    """Return whether a statement's block only repeats its one line."""
+    block, line = statement.stated.block or {}, statement.stated_lines[0].figures.values
+    return len(statement.stated_lines) == 1 and all(block.get(one) == line.get(one) for one in _BLOCK_FIGURES)
+
+
+def _drop_block(statement: Statement) -> Statement:
+    stated = statement.stated.model_copy(update={"block": None})
+    return Statement(stated, statement.stated_lines, statement.adjustments, statement.settlement)
 
 
 def _is_redrafted(book: Book, side: TradeSide) -> bool:
