@@ -41,9 +41,8 @@ from node.pipeline.ssis.ssi import find_ssis
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeScope, find_impact
 from node.workflow.action_handlers.fund_changes import Aliases
-from node.workflow.action_handlers.late_answers import build_advance_answers
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
-from node.workflow.action_handlers.ssi_changes import has_ended, may_change, note_reason, write_document
+from node.workflow.action_handlers.ssi_changes import has_ended, may_change, write_decision, write_document
 from node.workflow.users.user import User
 
 _OF_RECORD: Final = frozenset(
@@ -164,10 +163,7 @@ async def handle_guest_approval(
         is_own = decision in change.decisions and change.state != "outdated"
         return ActionStatus.DONE if is_own else ActionStatus.CHANGED
 
-    answers = await build_advance_answers(tools, person, what, plan_guest_approval)
-    return ActionResponse(
-        await write_document(tools, person, build, find, [*answers, *note_reason(person, what)])
-    )
+    return ActionResponse(await write_decision(tools, person, what, build, find, plan=plan_guest_approval))
 
 
 def plan_guest_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> PlannedChange | None:

@@ -19,12 +19,12 @@ from pydantic import TypeAdapter, ValidationError
 
 from adapters.clock import epoch_microseconds
 from canonical.settlement.standing_details import StandingDetail
-from node.core.ledger.entry import DocumentEntry
+from node.core.ledger.entry import DocumentEntry, EntryKind
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.checks import check_change
 from node.pipeline.funds.records import FundChange
 from node.pipeline.preview.previewer import PlannedChange
-from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.publishing.outbox import find_last_queued, queue_public
 from node.pipeline.replica.overtaken_proposals import find_overtaking
 from node.pipeline.ssis.ssi import (
     DETAILS_MAX,
@@ -53,6 +53,8 @@ _DETAILS: Final = TypeAdapter(tuple[StandingDetail, ...])
 log = structlog.get_logger(__name__)
 
 _Say = Callable[[StoreReader], SsiStep | DocumentEntry | ActionStatus]
+_Find = Callable[[StoreReader], ActionStatus | None]
+_Plan = Callable[[HandlerContext, User, Mapping[str, Any]], PlannedChange | None]
 
 
 async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
@@ -126,10 +128,22 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
             _status_for_user(change.answer, person, approves=approves) if change and change.answer else None
         )
 
-    answers = await build_advance_answers(tools, person, what, plan_ssi_approval)
-    return ActionResponse(
-        await write_document(tools, person, build, find, [*answers, *note_reason(person, what)])
-    )
+    return ActionResponse(await write_decision(tools, person, what, build, find, plan=plan_ssi_approval))
+
+
+async def write_decision(
+    tools: HandlerContext, person: User, what: Mapping[str, Any], say: _Say, found: _Find, *, plan: _Plan
+) -> ActionStatus:
+    """Write the answer to a proposal, with what the user has said about its effects or its rejection."""
+
+    def find_idle(view: StoreReader) -> ActionStatus | None:
+        return None if find_last_queued(view.connection, EntryKind.DOCUMENT) else ActionStatus.DONE
+
+    # An approval is judged by the ledger, which does not yet show whether a queued one overtakes it.
+    if what["approves"] and await _await_status(tools, find_idle) is ActionStatus.LATER:
+        return ActionStatus.LATER
+    answers = await build_advance_answers(tools, person, what, plan)
+    return await write_document(tools, person, say, found, [*answers, *_note_reason(person, what)])
 
 
 def has_ended(view: StoreReader, firm: str, name: str) -> bool:
@@ -138,7 +152,7 @@ def has_ended(view: StoreReader, firm: str, name: str) -> bool:
     return bool(find_ending(store, firm, name) or find_overtaking(store, view.network_state, firm, name))
 
 
-def note_reason(person: User, what: Mapping[str, Any]) -> list[UserAction]:
+def _note_reason(person: User, what: Mapping[str, Any]) -> list[UserAction]:
     """Return the record of the reason for rejecting a change, which the change's documents cannot hold."""
     if what["approves"] or not (reason := sanitize_text(str(what.get("words", "")))[:WORDS_CHARACTERS]):
         return []
@@ -195,7 +209,7 @@ async def write_document(
     tools: HandlerContext,
     person: User,
     say: _Say,
-    found: Callable[[StoreReader], ActionStatus | None],
+    found: _Find,
     answers: Sequence[UserAction] = (),
 ) -> ActionStatus:
     """Queue a user's document, and wait until `found` sees it on the ledger. answers: go with it."""
@@ -224,6 +238,11 @@ async def write_document(
     await tools.store.write(queue)
     tools.queued.set()
     log.info("page_standing_details", person=person.name, document=entry.document_id.hex())
+    return await _await_status(tools, found)
+
+
+async def _await_status(tools: HandlerContext, found: _Find) -> ActionStatus:
+    """Return the status that `found` sees in the store, or LATER once the user has waited long enough."""
 
     def look() -> ActionStatus | None:
         with tools.view() as view:

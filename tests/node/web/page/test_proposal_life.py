@@ -11,6 +11,7 @@ import pytest
 from lxml import html
 from scenes.ledger.managed_funds import submit_grant
 from scenes.nodes.guest_scene import add_guests, let_sponsor, new_guest
+from scenes.nodes.ledger_connection import LedgerConnection
 from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.network_setup import INVESTOR
 from scenes.nodes.scene import Scene, in_folder, running, until
@@ -26,6 +27,7 @@ from node.pipeline.replica.proposal_closer import ProposalCloser
 from node.pipeline.ssis.ssi import list_pending_changes, list_ssis
 from node.pipeline.tables.questions import Option
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_proposal
+from node.workflow.action_handlers import ssi_changes
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
@@ -105,6 +107,7 @@ class ProposingFirm:
 async def open_firm(folder: Path) -> AsyncIterator[ProposingFirm]:
     node = (scene := in_folder(folder, MemoryLedger())).sp2
     let_sponsor(node, INVESTOR)
+    node.ledger = LedgerConnection(node.ledger)
     node.desk = ActionDispatcher(node.settings, node.network)
     async with running(scene):
         await submit_grant(scene)
@@ -141,6 +144,21 @@ async def test_a_typo_never_overwrites_its_fix(tmp_path, monkeypatch, second, si
             assert (firm.list_pending(), (await firm.list_states("tanaka"))[-1]) == ([], end)
             assert (await firm.list_states(second))[0] == "Approved by Suzuki"
             assert [one.split()[0] for one in await firm.list_outcomes()] == [end.split()[0]]
+
+
+async def test_of_two_approvals_while_the_ledger_is_away_only_the_first_counts(tmp_path, monkeypatch):
+    async with open_firm(tmp_path) as firm:
+        typo, right = await firm.propose("tanaka", "1243"), await firm.propose("mori", "1234")
+        with monkeypatch.context() as patch:
+            patch.setattr(ssi_changes, "ON_LEDGER_SECONDS", 0.2)
+            firm.scene.sp2.ledger.is_cut = True
+            for one in (right, typo):
+                answer = await firm.users["suzuki"].post("/settlement/answer", change=one, approves="Y")
+                assert answer.to.endswith("later")
+        firm.scene.sp2.ledger.is_cut = False
+        await until(lambda: firm.list_pending() == [])
+        assert firm.list_in_force() == [("JJSDJPJT", "CUSTJPJT", "1234")]
+        assert (await firm.list_states("tanaka"))[0].startswith("Lapsed")
 
 
 async def test_other_changes_leave_a_proposal_pending(tmp_path):
