@@ -1,9 +1,10 @@
 """Real daemons upgrade, run a close, go back, and upgrade again. Custodians' bytes judge it."""
 
+import json
 import re
 import subprocess
 from collections import Counter
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from datetime import timedelta
 from itertools import product
@@ -14,11 +15,16 @@ import pytest
 from api_firms import NAMES, RULES, Firms, build_earlier_program
 from consortium import BROKER, MANAGER, SERVED, Consortium, done
 from scenes.nodes.running_node import YAKUJO, until
+from scenes.settlement.complete_ssis import PLACE
 from scenes.settlement.instructed_custodians import status
 from scenes.trading.contradicted_trades import SOUND, list_quantities, read_states
 
 from adapters.clock import current_time
+from canonical.settlement.standing_details import StandingDetail
+from canonical.trade import SettlementSide
 from node.core.base.version import PREVIOUS_MATCHING
+from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.ssis.ssi import SsiProposal, build_ssi_entry
 
 pytestmark = [pytest.mark.timeout(900), pytest.mark.process]
 
@@ -125,6 +131,25 @@ class Close:
             own = sorted((name,) for name, *_ in self.read(lei) if name in self._answered)
             until(lambda lei=lei, sp=sp, own=own: self.firms.rows(sp, query, lei) == own)
 
+    def propose_ssi(self, safekeeping: str) -> None:
+        """Propose the manager's SSI for a later date."""
+        since, sp = current_time().date() + timedelta(days=60), self.firms.at[MANAGER]
+        own = SettlementSide(agent="CUSTJPJT", account=safekeeping)
+        details = (StandingDetail(since=since, place=PLACE, own=own),)
+        proposal = SsiProposal(person="maker", full_name="Maker", at=0, details=details)
+        entry = build_ssi_entry(self.firms.load_state(sp), MANAGER, proposal)
+        with closing(self.firms.open_store(sp)) as connection, connection:
+            queue_public(connection, entry)
+
+    def expect_proposals(self, *safekeeping: str) -> None:
+        """Wait until the manager's node lists exactly these pending SSIs."""
+
+        def list_pending() -> list[str]:
+            pending = self.firms.get(MANAGER, "/v1/ssis")["pending"]
+            return re.findall(r'"safekeeping": "(\d+)"', json.dumps(pending))
+
+        until(lambda: list_pending() == list(safekeeping))
+
     def check_health(self, program: str) -> None:
         """Check that a release can read, show and audit all that is stored."""
         for lei, sp in self.firms.at.items():
@@ -150,13 +175,17 @@ def test_a_close_on_the_new_release_leaves_the_way_back_open(tmp_path: Path, *, 
         close = Close(tmp_path, stack, build_earlier_program(), is_lone=is_lone)
         close.firms.play(BEFORE, SOUND)
         close.upgrade()
+        close.propose_ssi("1243")
+        close.propose_ssi("1234")  # it replaces the first
         run_close(close)
+        close.expect_proposals("1234")
         close.stop()
         close.mend_link()
         for folder in close.folders.values():
             done("node", "downgrade", folder, "--to", close.earlier)
         close.start(close.earlier, *SERVED)
         close.trade(BACK)
+        close.expect_proposals("1234")
         close.check_health(close.earlier)
 
         close.upgrade()

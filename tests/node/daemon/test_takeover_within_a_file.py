@@ -33,6 +33,7 @@ def iso_trade(name: str) -> bytes:
         for tag, value in {"TxId": f"{name}-{number}", "BlckId": name, **changes}.items():
             place = rf"(<{tag}>(?:\s*<Amt Ccy=\"JPY\">)?)[^<]+"
             texts[number] = re.sub(place, rf"\g<1>{value}", texts[number])
+    texts[2] = texts[2].replace("<Id>F1</Id>", "<Id>F2</Id>")
     return "".join(texts).replace("<BICFI>BRKAJPJT", "<BICFI>ASMGJPJT").encode()
 
 

@@ -4,7 +4,7 @@
 def report(reference: str, **changes: str) -> bytes:
     """A broker's allocation report (FIX AS): 30,000 shares at 2845.5 for F1 and F2.
 
-    changes: `order`, `investor` (a BIC),
+    changes: `order`, `investor` (a BIC), `day` (the trade date's, in November),
     `commission` (of F1), `isin`, `venue`, `remark`, `investor_agent` (a BIC).
     """
     commission = int(changes.get("commission", "56910"))
@@ -19,7 +19,7 @@ def report(reference: str, **changes: str) -> bytes:
         ("54", "1"), ("55", "[N/A]"), ("48", changes.get("isin", "JP3633400001")), ("22", "4"),
         ("53", "30000"), ("30", changes.get("venue", "XTKS")), ("6", "2845.5"), ("15", "JPY"),
         ("453", "1"), ("448", changes.get("investor", "ASMGJPJT")), ("447", "B"), ("452", "9"),
-        ("75", "20261120"), ("60", "20261120-06:31:00.000"), ("64", "20261125"),
+        ("75", f"202611{changes.get('day', '20')}"), ("60", "20261120-06:31:00.000"), ("64", "20261125"),
     ]  # fmt: skip
     if "remark" in changes:
         length = len(changes["remark"].encode())
@@ -55,12 +55,14 @@ CLIENT_ORDER_HEADER = HEADER.replace("注文番号", "ClOrdID")
 def block(reference: str, **changes: str) -> str:
     """The rows of an investor's block: the same trade as `report`.
 
-    changes: `order`, `commission` (of F1), `broker` and `security` (local codes), `fund` (for F1), `remark`.
+    changes: `order`, `commission` (of F1), `broker` and `security` (local codes), `fund` (for F1), `remark`,
+    `day`.
     """
     head = (
         f"{reference},新規,{changes.get('order', reference)},{changes.get('broker', '19999')},"
         f"{changes.get('security', '7203')},"
-        '買,2026/11/20,2026/11/25,XTKS,"30,000",2845.5,'
+        f"買,2026/11/{changes.get('day', '20')},"
+        '2026/11/25,XTKS,"30,000",2845.5,'
     )
     commission = int(changes.get("commission", "56910"))
     first = f"1,20000,56910000,{commission},5691,{56_910_000 + commission + 5691}"

@@ -64,11 +64,11 @@ def can_read(node: Node) -> list[bytes]:
     return [key_id for key_id in dict.fromkeys(sealed_with(node)) if key_id in held]
 
 
-async def traded(scene: Scene, number: int, through: Node) -> None:
+async def traded(scene: Scene, number: int, through: Node, **changes: str) -> None:
     """Send both sides' messages for one trade."""
-    await scene.sp1.arrives("broker", report(f"B-{number}"))
+    await scene.sp1.arrives("broker", report(f"B-{number}", **changes))
     await scene.settled()
-    await through.arrives("investor", file(block(f"A-{number}", order=f"B-{number}")))
+    await through.arrives("investor", file(block(f"A-{number}", order=f"B-{number}", **changes)))
     await scene.settled()
 
 
@@ -276,9 +276,9 @@ async def test_an_sp_that_comes_after_a_day_was_destroyed_sees_what_leans_on_it(
             stated(DestroyDay(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR)),
         )
         await publish_entries(scene, scene.sp2, delegate(INVESTOR, "sp3", 2))
-        await traded(scene, 1, scene.sp2)
+        await traded(scene, 1, scene.sp2, day="24")  # a trade of the destroyed day would wait
         await publish_entries(scene, scene.sp2, *grants(scene.sp1)[1:])
-        await traded(scene, 2, scene.sp2)
+        await traded(scene, 2, scene.sp2, day="24")
         assert state(scene.sp3) == state(scene.sp1) != []
         with open_reader(scene.sp3) as view:
             assert [row.status for row in list_trades(view)] == ["MAGR"] * 3

@@ -132,9 +132,12 @@ class Firms:
 
     async def check_received(self, lei, name, expected):
         """Check a custodian's new messages against a preview, which cannot see the counterparty's SSIs."""
-        held = "SELECT 1 FROM hold WHERE hold LIKE '%their_outdated_ssi%'"
+        held = """SELECT trade FROM hold JOIN instruction USING (reference, institution)
+            WHERE institution = ? AND hold LIKE '%their_outdated_ssi%'"""
         if (found := await self.receive(lei)) != expected and (OTHER[lei], name) in self.before_ssi:
-            assert self.nodes[lei].rows(held)
+            with closing((node := self.nodes[lei]).reading()) as connection:
+                own = find_trade_ids(StoreReader(node.settings, node.network, connection), name, lei)
+            assert {trade for (trade,) in node.rows(held, lei)} & set(own)
             expected = [one for one in expected if one[0] == "cancel"]
         assert found == expected
 

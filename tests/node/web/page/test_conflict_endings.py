@@ -1,6 +1,7 @@
 """Each answer to a conflict ends in empty queues, or in one item on a page that has its action.
 
-The walk presses any button that either firm is offered, and then clears the queues as a clerk would.
+The walk uses any button, form or bulk action that either firm is offered, and then clears the queues as a
+clerk would.
 """
 
 import asyncio
@@ -23,6 +24,7 @@ from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["firms", "scene"]
 CANCEL, AFFIRM = "Cancel this trade", "Affirm"
+TYPE, BULK = "(type the counterparty's figures)", "(a bulk action)"
 FREE_STEPS, CLEARING_STEPS = 3, 6
 CLEARING = ("Consent", "Pair with", RIGHT, "The custodian has", "Accept", AFFIRM, "Confirm", CANCEL, "Reject")
 
@@ -78,10 +80,11 @@ class LoneTrade(Trade):
         await self.confirm()
 
     def list_trades(self, firm):
-        """Return the ids of all trades in the security."""
+        """Return the ids of all trades in the security, each with its references."""
         with open_reader(firm.node) as view:
             listed = load_trade_list(view, person("system", firm.lei).rights, TradeListQuery(limit=50)).trades
-        return {one.trade for one in listed if one.isin == self.terms["isin"]}
+        own = (one for one in listed if one.isin == self.terms["isin"])
+        return {one.trade: {*one.broker_references, *one.investor_references} for one in own}
 
     def list_items(self, firm):
         """List a firm's items in the security, including those that wait for the counterparty."""
@@ -111,7 +114,7 @@ async def test_an_overruled_allocation_is_its_firms_task_and_joins_the_trade(sce
     sent = scene.sp2.rows("SELECT COUNT(*) FROM delivery WHERE client = 'custodian'")
     assert await manager.press(allocation, pair) == "done"
     assert [trade.list_items(one) for one in firms.values()] == [[], []]
-    assert trade.list_trades(broker) == {broker.trade(trade.name).trade}
+    assert trade.list_trades(broker).keys() == {broker.trade(trade.name).trade}
     assert scene.sp2.rows("SELECT COUNT(*) FROM delivery WHERE client = 'custodian'") == sent
 
 
@@ -227,14 +230,51 @@ async def list_buttons(trade, firms, *, only_tasks):
         assert "Correct your own" not in page or "Correct your figures" in page
         for link in set(html.fromstring(page).xpath("//main//a[starts-with(@href, '/')]/@href")):
             assert (await firm.clerk.get(link)).status == 200, link
-        found += ((firm, item.trade.id, label) for label in buttons)
+        others = [BULK] * bool(buttons) + [TYPE] * (fill_correction(page) is not None)
+        found += ((firm, item.trade.id, label) for label in (*buttons, *others))
     return sorted(found, key=lambda one: (one[0].lei, one[2]))
 
 
-async def press(firm, trade, label):
-    """Press a button, and have a colleague approve if it only proposes."""
-    reason = {"reason": "not ours"} if label == "Reject this trade" else {}
-    status = await firm.press(trade, label, **reason)
+def fill_correction(page):
+    """Return the address and values of a page's correction, with the counterparty's figures that differ."""
+    for form in html.fromstring(page).xpath("//details[@data-key='correcting']/form"):
+        rows = form.xpath("table//tr[td/input]")
+        theirs = {one.xpath("string(td/input/@name)"): one.xpath("normalize-space(td[2])") for one in rows}
+        if typed := {name: text for name, text in theirs.items() if re.fullmatch(r"[\d,.]+", text)}:
+            return form.action, dict(form.form_values()) | typed
+    return None
+
+
+async def act_in_bulk(firm, trade, chance):
+    """Tick a trade in the queue, and confirm one of the bulk actions whose review includes it."""
+    await firm.page.look()
+    queue = html.fromstring((await firm.clerk.get("/")).text)
+    offered = queue.xpath("string(//input[@form='bulk'][@value=$trade]/@data-for)", trade=trade).split()
+    actions = [
+        one for one in queue.xpath("//*[@id='bulk']/button[not(@formaction)]/@value") if one in offered
+    ]
+    for action in chance.sample(actions, len(actions)):
+        review = await firm.clerk.post("/bulk", action=action, trade=trade)
+        assert review.status == 200, action
+        for form in html.fromstring(review.text).xpath("//form[@action='/bulk/send']"):
+            values = dict(form.form_values()) | {"chosen": form.xpath("string(.//*[@name='chosen']/@value)")}
+            values |= {"reason": "not ours"} if "reason" in values else {}
+            result = await firm.clerk.get((await firm.clerk.post(form.action, **values)).to)
+            assert result.status == 200, action
+            return
+
+
+async def press(firm, trade, label, chance=None):
+    """Take an action, and have a colleague approve if it only proposes."""
+    status = "done"
+    if label == BULK:
+        await act_in_bulk(firm, trade, chance)
+    elif label == TYPE:
+        address, values = fill_correction((await firm.open(trade))[0])
+        status = (await firm.clerk.post(address, **values)).to.rpartition("told=")[2]
+    else:
+        reason = {"reason": "not ours"} if label == "Reject this trade" else {}
+        status = await firm.press(trade, label, **reason)
     if status == "proposed":
         await firm.approver.post(f"/trades/{trade}/answer", proposal=firm.last_record().id, approves="Y")
     await asyncio.sleep(3 * PACE.look)  # holds are checked again
@@ -246,7 +286,7 @@ async def press(firm, trade, label):
 async def test_any_buttons_lead_to_an_end(scene, firms, seed):
     chance, trade, pressed = random.Random(seed), LoneTrade(scene), []
     await getattr(trade, STARTS[seed % len(STARTS)])()
-    sent = trade.list_trades(firms[BROKER])
+    sent = {name for one, names in trade.list_trades(firms[BROKER]).items() for name in (one, *names)}
     for step in range(FREE_STEPS + CLEARING_STEPS):
         buttons = await list_buttons(trade, firms, only_tasks=step >= FREE_STEPS)
         if not buttons:
@@ -256,6 +296,27 @@ async def test_any_buttons_lead_to_an_end(scene, firms, seed):
         assert buttons, (pressed, [one.title.en for _, one in trade.list_tasks(firms)])
         firm, name, label = chance.choice(buttons)
         pressed.append((firm.lei, label))
-        await press(firm, name, label)
-        assert all(trade.list_trades(one) <= sent for one in firms.values()), pressed
+        await press(firm, name, label, chance)
+        # A side whose counterpart is cancelled goes on under its own id.
+        listed = (one for each in firms.values() for one in trade.list_trades(each).items())
+        assert all(sent & {one, *names} for one, names in listed), pressed
     assert [one.title.en for firm in firms.values() for one in trade.list_items(firm)] == [], pressed
+
+
+async def test_an_item_without_a_trade_has_live_links_and_an_end(scene, firms):
+    manager = firms[INVESTOR]
+
+    def list_rejected():
+        with open_reader(manager.node) as view:
+            queue = load_work_queue(view, person("system", INVESTOR).rights, WorkQueueQuery())
+        return [one for one in queue.items if one.trade is None and one.dismissible]
+
+    await scene.sp2.arrives("automatic", b"no message")
+    await scene.settled()
+    [item] = list_rejected()
+    await manager.page.look()
+    page = html.fromstring((await manager.clerk.get(item.link or "/")).text)
+    for link in set(page.xpath("//main//a[starts-with(@href, '/')]/@href")):
+        assert (await manager.clerk.get(link)).status == 200, link
+    await manager.clerk.post("/dismiss", item=item.dismissible, reason="a test of the link")
+    await until(lambda: not list_rejected())
