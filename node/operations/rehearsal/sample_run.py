@@ -239,7 +239,7 @@ class SampleRun:
         for both in (one for one in lone.values() if len(one) > 1):
             for trade in both[self._firm.role]:
                 self._mark(trade, TouchCause.PAIRING)
-            names = " and ".join(join_examples(one[0].reference for one in both[role]) for role in Role)
+            names = " and ".join(join_examples(map(_name_trade, both[role])) for role in Role)
             self.obstacles.append(
                 f"the trades {names} are not paired: if they are one trade, compare their "
                 "sides, order numbers and block references with `yakujo map try`"
@@ -421,3 +421,8 @@ def _describe_break(result: Result) -> str:
     )
     cause = join_examples(differences) or f"it stays {result.status.name.lower().replace('_', ' ')}"
     return f"the trade {join_examples(one.reference for one in _list_sources(result))} is not agreed: {cause}"
+
+
+def _name_trade(trade: Sequence[TradeMessage]) -> str:
+    """Return the reference of the message that states a trade's block, or else of its first."""
+    return next((one for one in trade if one.block), trade[0]).reference
