@@ -105,7 +105,7 @@ def drop_running_totals(book: Book, side: TradeSide) -> None:
 def drop_fund_blocks(book: Book, side: TradeSide) -> None:
     """Read several blocks of one fund beside an execution report as its single confirmations."""
     stating = [one for one in side.headers if one.funds]
-    raws = {one.source.raw for one in stating if one.block}
+    raws = {one.source.raw for one in stating if one.block and one.source.kind is Kind.CONFIRMATION}
     if not (book.has(Feature.SAME_TRADE) and raws and len(stating) > 1 and list_reports(side.headers)):
         return
     blocks = [one for one in side.statements if one.source.raw in raws and one.lines]
