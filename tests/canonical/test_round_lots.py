@@ -241,6 +241,13 @@ def test_blocks_of_one_fund_that_differ_from_report_or_allocation_are_not_agreed
     assert send_fund_blocks(order, **wrong).agreed == []
 
 
+def test_a_block_of_one_fund_that_cites_another_allocation_is_not_joined():
+    desks = send_fund_blocks(("8", "J"))
+    desks.report({"F2": 400}, cites="J2", name="SF2")
+    desks.report({"F1": 600}, cites="J", name="SF1")
+    assert desks.agreed == []
+
+
 def test_joined_blocks_of_one_fund_are_corrected_one_by_one():
     desks = send_fund_blocks(("8", "J", *BOTH))
     desks.correct("a", 1000, "11")

@@ -11,7 +11,7 @@ from decimal import Decimal
 from canonical.amounts import total
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.line_sets import Allocation, get_age, list_near, may_leave
-from canonical.contracts.matching.v6.links import filter_orders
+from canonical.contracts.matching.v6.links import contradict, filter_orders
 from canonical.contracts.matching.v6.order_shares import share_report
 from canonical.contracts.matching.v6.order_totals import find_order, find_report, find_share
 from canonical.contracts.matching.v6.orders import look_up_orders, make_one_block
@@ -80,7 +80,9 @@ def _choose_allocations(book: Book, pieces: Sequence[TradeSide]) -> list[TradeSi
         allocation, holder = Allocation(book, side), book.find(side.counterpart)
         is_free = holder in pieces or (not allocation.rate(holder) and may_leave(book, side, near[side]))
         is_whole = side.block is not None and Decimal(side.block["quantity"]) == sum_funds(side)
-        is_confirmed = allocation.parts.keys() <= allocation.read_keys(left)
+        is_confirmed = allocation.parts.keys() <= allocation.read_keys(left) and not any(
+            contradict(one.names, side.names) and allocation.needs_any(one.lines) for one in pieces
+        )
         if is_free and is_whole and is_confirmed and not side.was_agreed:
             left = [line for line in left if not allocation.has([line])]
             chosen.append(side)
