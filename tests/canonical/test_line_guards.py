@@ -267,10 +267,11 @@ def test_an_allocation_takes_single_confirmations(text, expected):
 
 
 @cases(
-    "notice order=O1, single order=O1",
+    "notice order=O1, single order=O1; allocation2",
     expect=False,
     other_price=("single price=101", False),
     report=("notice execution=E", True),
+    further_funds_may_fill_the_report=("notice execution=E; allocation2 F1:600", False),
     report_under_version_9=("notice execution=E; rules version=9", False),
     report_at_another_price=("notice execution=E; single price=101; rules version=9", True),
     one_line_has_the_price=("notice execution=E; single F1:600@101 F2:400; rules version=9", False),
@@ -283,7 +284,7 @@ def test_an_allocation_takes_single_confirmations(text, expected):
 def test_a_confirmation_is_no_part_of_its_notice(text, expected):
     book = arrange(text)
     [single] = line_sets.list_singles(book["single"])
-    assert line_singles._is_beyond_block(book, single, book["allocation"]) is expected
+    assert line_singles._is_beyond_block(book, single, book["allocation"], book["allocation2"]) is expected
 
 
 @cases(
