@@ -18,18 +18,18 @@ Explained = tuple[tuple[Made, ...], tuple[Made, ...]]
 
 
 def price_conventions(
-    one: Decimal, other: Decimal, agreed: PriceRounding, exact: Sequence[Decimal]
+    one: Decimal, other: Decimal, agreed: PriceRounding, exact: Sequence[Decimal], least: int = 0
 ) -> Explained | None:
     """What makes two different prices of one deal; None where nothing does.
 
     exact: the average before it was rounded, as it may have been; beside these the finer of the two prices
-    may be what the other was rounded from.
+    may be what the other was rounded from. least: the fewest decimals that a firm may keep.
     """
     both = (one, other)
     found = [
         (sum(len(ways[0]) for ways in explained), place, explained)
         for place, source in enumerate((*exact, max(both, key=_decimals)))
-        if all(explained := (_ways(source, one, agreed), _ways(source, other, agreed)))
+        if all(explained := (_ways(source, one, agreed, least), _ways(source, other, agreed, least)))
     ]
     rounded_from = min(found, key=lambda each: each[:2])[2] if found else None
     neighbours = _next_to_each_other(one, other, agreed)
@@ -39,13 +39,13 @@ def price_conventions(
 
 
 def bond_price_conventions(
-    one: Decimal, other: Decimal, agreed: PriceRounding, exact: Sequence[Decimal]
+    one: Decimal, other: Decimal, agreed: PriceRounding, exact: Sequence[Decimal], least: int = 0
 ) -> Explained | None:
     """Explain two prices per unit of face amount. Decimals are counted in percent, as bonds are quoted."""
     if max(one, other) == min(one, other).scaleb(2, EXACT):
         return _larger_in("percent", one, other)
     first, second, *averages = (price.scaleb(2, EXACT) for price in (one, other, *exact))
-    return price_conventions(first, second, agreed, averages)
+    return price_conventions(first, second, agreed, averages, least)
 
 
 def rounded_minor_units(one: Decimal, other: Decimal, agreed: PriceRounding) -> Explained | None:
@@ -75,15 +75,17 @@ def price_agreed(aspect: Aspect, agreed: PriceRounding) -> str:
     }.get(aspect, "")
 
 
-def _ways(source: Decimal, price: Decimal, agreed: PriceRounding) -> tuple[Made, ...]:
+def _ways(source: Decimal, price: Decimal, agreed: PriceRounding, least: int) -> tuple[Made, ...]:
     """The fewest departures with which `source` is rounded to `price`."""
-    found = [made for made, decimals, mode in _roundings(agreed) if rounded(source, decimals, mode) == price]
+    found = [
+        made for made, decimals, mode in _roundings(agreed, least) if rounded(source, decimals, mode) == price
+    ]
     return tuple(made for made in found if len(made) == len(found[0]))
 
 
-def _roundings(agreed: PriceRounding) -> Iterator[tuple[Made, int, Mode]]:
+def _roundings(agreed: PriceRounding, least: int) -> Iterator[tuple[Made, int, Mode]]:
     """The agreed one, other modes, other numbers of decimals from the nearest on, and both together."""
-    fewer = range(min(agreed.decimals - 1, DECIMALS_SEARCHED_MAX), -1, -1)
+    fewer = range(min(agreed.decimals - 1, DECIMALS_SEARCHED_MAX), least - 1, -1)
     numbers = (*fewer, *range(agreed.decimals + 1, DECIMALS_SEARCHED_MAX + 1))
     modes = tuple(mode for mode in _MODES if mode is not agreed.mode)
     yield (), agreed.decimals, agreed.mode

@@ -56,6 +56,7 @@ class Sides:
     settlement date is explained then. executions: (quantity, price) each, where they are known.
     master: always None before matching/5, whose diagnoses must stay as they were attested.
     has_part_formats: a fund's own order format selects its tariff, from matching/7 on; else the block's does.
+    keeps_cents: no price is taken to have fewer decimals than its currency, from matching/10 on.
     """
 
     broker: Values | None
@@ -67,6 +68,7 @@ class Sides:
     executions: tuple[tuple[Decimal, Decimal], ...] = ()
     master: MasterFacts | None = None
     has_part_formats: bool = False
+    keeps_cents: bool = False
 
 
 class QuotedRate(NamedTuple):

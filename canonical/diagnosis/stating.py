@@ -7,6 +7,7 @@ from functools import cache, partial
 
 from canonical.amounts import total
 from canonical.calculation.arithmetic import EXACT
+from canonical.currencies import MINOR_UNITS
 from canonical.diagnosis.cause import CLOSED_NAMED_MAX, Aspect, Cause, Kind
 from canonical.diagnosis.differing import Differing, Pair
 from canonical.diagnosis.gross import executed
@@ -168,11 +169,12 @@ class Stating:
 
     def _price_conventions(self, place: int, pair: Pair) -> Explained | None:
         one, other, rules = Decimal(pair[0]), Decimal(pair[1]), self._sides.rules.average_price
+        least = MINOR_UNITS.get(self._stated[0].currency, 0) if self._sides.keeps_cents else 0
         if self._stated[0].facts.is_bond:
-            return bond_price_conventions(one, other, rules, self._exact_prices(place))
+            return bond_price_conventions(one, other, rules, self._exact_prices(place), least)
         if self._is_executed(place):
             return written_otherwise(one, other)
-        found = price_conventions(one, other, rules, self._exact_prices(place))
+        found = price_conventions(one, other, rules, self._exact_prices(place), least)
         return found or (rounded_minor_units(one, other, rules) if self._sides.master is not None else None)
 
     def _is_executed(self, place: int) -> bool:

@@ -54,6 +54,7 @@ from canonical.problems import Problem
 from canonical.result import BlockState, Difference, FundState, Status, TradeStatus, Waiting
 from canonical.rules import Resolution, Rules
 from canonical.rules.compared import NUMBERS, TOTAL_FIELDS
+from canonical.rules.tolerance import Code, Tolerance
 from canonical.source import Source
 from canonical.trade import OrderFormat
 
@@ -277,11 +278,29 @@ class _Comparer:
                 theirs["price"] = ours["price"]
         calculated = format_block(self.calculation.block) if self.calculation else {}
         found = list(compare_block(ours, theirs, self.rules, calculated))
+        if (widened := self._widen_gross_tolerance()) is not None:
+            found = [difference for difference in found if difference.field != "gross"]
+            found += compare_fields({"gross": widened}, ours, theirs, calculated)
         # Parts may have their own order formats, so the blocks' terms alone do not decide.
         if self.formats.is_used:
             found = [difference for difference in found if difference.field != "order_format"]
             found += self.formats.compare_blocks()
         return (*found, *self._compare_totals())
+
+    def _widen_gross_tolerance(self) -> Tolerance | None:
+        """Return the sum of the funds' limits for the block's gross amount; None if its own limit applies."""
+        compare, investor = self.rules.compare, self.investor
+        tolerance, count = compare.block.gross, len(investor.parts)
+        if not self.trade.book.has(Feature.LIMITS_BY_FUND) or count <= 1:
+            return None
+        # The firms have signed a limit of the block's own, or one that grows with the amount anyway.
+        if tolerance != compare.fund.gross or tolerance.code is not Code.MNMX:
+            return None
+        # Without the investor's amounts, no fund is compared, and only the block's limit bounds the money.
+        if not (investor.is_complete and investor.has_amounts):
+            return None
+        limits = {name: total([limit] * count) for name, limit in tolerance.limits.items()}
+        return tolerance.model_copy(update=limits)
 
     def _list_block_sources(self, status: Status, response: Response | None) -> tuple[Source, ...]:
         """List the messages that the block's state answers: those with a block, or else all statements."""
@@ -371,7 +390,8 @@ class _Comparer:
         )
         master = MasterFacts(trade.security, trade.context.entry.calendars)
         sides = Sides(*blocks, funds, self.rules, REMAINDER, find_calendar(trade), master=master)
-        return diagnose(replace(sides, has_part_formats=self.formats.is_used))
+        keeps_cents = trade.book.has(Feature.WHOLE_CENTS)
+        return diagnose(replace(sides, has_part_formats=self.formats.is_used, keeps_cents=keeps_cents))
 
     def _add_formats(
         self, stated: list[Values | None], formats: tuple[OrderFormat | None, OrderFormat | None]

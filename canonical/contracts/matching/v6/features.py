@@ -47,6 +47,8 @@ class Feature(Enum):
     EQUAL_BOOKS = auto()
     SAME_TRADE = auto()
     FUND_RECORDS = auto()
+    LIMITS_BY_FUND = auto()
+    WHOLE_CENTS = auto()
 
 
 FIRST_VERSION: Final = {
@@ -117,6 +119,10 @@ FIRST_VERSION: Final = {
     Feature.SAME_TRADE: 10,
     # A large block's single confirmations have their own records, and are decided one by one.
     Feature.FUND_RECORDS: 10,
+    # A block that has the same tolerance as a fund may differ in its gross amount as much as all its funds.
+    Feature.LIMITS_BY_FUND: 10,
+    # No price is explained by a rounding to fewer decimals than its currency has.
+    Feature.WHOLE_CENTS: 10,
 }
 """The first version with each feature."""
 
