@@ -21,7 +21,7 @@ Shared by links:
     durable_files                                  file operations that survive a power cut
 
 Shared by formats:
-    charsets, windows_jis                          detect and decode character sets
+    charsets, windows_jis                          turn bytes into text
     sections                                       splits a very large file
     xml_file, json_depth                           parse XML and JSON within limits
     damaged_files                                  what can be parsed of a file with a syntax error

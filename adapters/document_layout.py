@@ -8,10 +8,11 @@ entries of a group: "../number", "../../sent".
 
 from collections.abc import Mapping
 from functools import cached_property
-from typing import Annotated, Final, Literal, NamedTuple, Protocol, runtime_checkable
+from typing import Annotated, Final, NamedTuple, Protocol, runtime_checkable
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from adapters.charsets import Charset
 from adapters.format import Fields, NativeMessage
 from canonical.problems import Problem, Rule
 
@@ -71,8 +72,9 @@ class DocumentLayout(BaseModel):
     """The place of the messages, from the root on. XML requires it, and JSON defaults to the whole document.
     For several kinds, give a table such as `{ orders = "Batch/Order" }`, with the names of the client's
     `[reads]`."""
-    encoding: Literal["utf-8", "cp932", "euc_jp"] = "utf-8"
-    """The encoding of files that the node writes. XML declares `cp932` as Shift_JIS."""
+    encoding: Charset = "utf-8"
+    """The encoding of files that the node writes. XML declares `cp932` as Shift_JIS. The node also reads
+    this one, unless the client has a `charset`."""
 
     @cached_property
     def places(self) -> Mapping[Place, str]:

@@ -237,6 +237,7 @@ class FormatSettings(BaseModel):
     - reads_postings: `read_statement` gives the lines of a custodian's statement of settled transactions.
     - reports_executions: a cumulative mapping's messages are FIX execution reports.
     - says_less: it cannot carry everything in answers and copies; traces show what was lost.
+    - takes_charset: its files need not say their character set, so the client's `charset` does.
     - transport_fields: a tree of the fields in which a resend may differ; None marks a whole field.
     - unmapped: the one message type of a format that is canonical already and needs no mappings.
     - voiding_status: the field and code of an answer that voids an allocation, so that a new one follows.
@@ -256,6 +257,7 @@ class FormatSettings(BaseModel):
     reads_postings: ClassVar[bool] = False
     reports_executions: ClassVar[bool] = False
     says_less: ClassVar[bool] = False
+    takes_charset: ClassVar[bool] = False
     transport_fields: ClassVar[Mapping[str, Any]] = {}
     unmapped: ClassVar[str] = ""
     voiding_status: ClassVar[tuple[str, str] | None] = None
@@ -413,6 +415,11 @@ class FormatSettings(BaseModel):
         Raises ValueError or YakujoError, with what to change, where settings or layout cannot be used.
         """
         raise NotImplementedError
+
+    def build_reader(self, message: str, layout: Mapping[str, Any], charset: str) -> Format:
+        """Build the codec for a client's files. charset: of those that are not Unicode; else the layout's."""
+        del charset
+        return self.codec(message, layout)
 
     def written_charset(self, layout: Mapping[str, Any]) -> str:
         """Return the character set of the messages that are written with a mapping's [layout]."""

@@ -60,9 +60,10 @@ class LayoutEntry:
     optional field specification; returns None for another format, raises ValueError if that is inconsistent.
     JSON and XML need none: their elements show their structure.
     read_elements: parses a file by its layout for the table reader; None if the files are tables already.
+    The last argument of both is the character set of a file that is not Unicode.
     """
 
     model: type[BaseModel]
     places: Callable[[Any], LayoutFields] | None
-    sketch: Callable[[bytes, FieldSpecification], LayoutSketch | None] = lambda _raw, _fields: None
-    read_elements: Callable[[bytes, Any], Sequence[Element]] | None = None
+    sketch: Callable[[bytes, FieldSpecification, str], LayoutSketch | None] = lambda *_: None
+    read_elements: Callable[[bytes, Any, str], Sequence[Element]] | None = None

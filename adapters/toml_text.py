@@ -1,4 +1,4 @@
-"""Parses hand-edited TOML, also with a byte order mark, in UTF-16 or in a Japanese character set."""
+"""Parses hand-edited TOML, also with a byte order mark or in UTF-16."""
 
 import re
 import tomllib

@@ -20,9 +20,16 @@ _FIRSTS, _IBM_FIRST = bytes((*range(0x81, 0xA0), *range(0xE0, 0xF0))), 0xFA
 _SECONDS = bytes((*range(0x40, 0x7F), *range(0x80, 0xFD)))
 
 
-def decode(data: Buffer, _: str = "strict", /) -> tuple[str, int]:
+def decode(data: Buffer, errors: str = "strict", /) -> tuple[str, int]:
     """Decode Windows ISO-2022-JP; return the text and the bytes consumed. Raises UnicodeDecodeError."""
     found = bytes(data)
+    try:
+        return _decode_strictly(found), len(found)
+    except UnicodeDecodeError:  # the standard's codec knows where the fault is, and has the error handlers
+        return found.decode("iso2022_jp_ext", errors), len(found)
+
+
+def _decode_strictly(found: bytes) -> str:
     start, *parts = _SWITCH.split(found)
     text = start.decode("ascii")
     for mode, part in zip(parts[::2], parts[1::2], strict=True):
@@ -36,7 +43,7 @@ def decode(data: Buffer, _: str = "strict", /) -> tuple[str, int]:
             text += bytes(byte | 0x80 for byte in part).decode("cp932")
         else:
             text += part.decode("ascii")
-    return text, len(found)
+    return text
 
 
 def encode(text: str, _: str = "strict", /) -> tuple[bytes, int]:

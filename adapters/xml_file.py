@@ -4,7 +4,7 @@ import re
 
 from lxml import etree
 
-from adapters.charsets import UndecodableError, xml_to_utf_8
+from adapters.charsets import UTF_8, UndecodableError, xml_to_utf_8
 from canonical.problems import Problem, Rule
 
 BYTES_MAX = 20_000_000
@@ -23,20 +23,26 @@ _BAD_CHARACTERS = {etree.ErrorTypes.ERR_INVALID_CHAR, etree.ErrorTypes.ERR_INVAL
 
 
 def parse_xml(
-    raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False, tags_max: int = TAGS_MAX
+    raw: bytes,
+    bytes_max: int = BYTES_MAX,
+    *,
+    verbatim: bool = False,
+    tags_max: int = TAGS_MAX,
+    charset: str = UTF_8,
 ) -> etree._Element | Problem:
     """Parse XML and return its root, or the Problem that rejects it. Loads no external resource.
 
     verbatim: keep the white space and comments between elements, which signatures cover.
+    charset: for a file that neither is Unicode nor declares another set.
     """
     if len(raw) > bytes_max:
         return _refusal(Rule.TOO_LARGE, f"{len(raw)} bytes: send at most {bytes_max} in one file")
     if not raw or raw.isspace():
         return _refusal(Rule.EMPTY, "the file is empty: send it again")
     try:
-        plain = xml_to_utf_8(raw).rstrip(b"\0\x1a\r\n")  # padding from old systems
+        plain = xml_to_utf_8(raw, charset).rstrip(b"\0\x1a\r\n")  # padding from old systems
     except UndecodableError as error:
-        return _refusal(Rule.UNDECODABLE, str(error), line=error.line)
+        return _refusal(Rule.UNDECODABLE, error.text, line=error.line)
     if plain.count(b"<") - plain.count(b"</") > tags_max:
         return _refusal(Rule.TOO_LARGE, f"more than {tags_max} elements: send several smaller files")
     doctype = _DOCTYPE.match(plain)

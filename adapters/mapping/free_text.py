@@ -5,7 +5,6 @@ The client's original bytes stay unchanged in the store.
 
 import re
 
-from adapters.charsets import UndecodableError, decode_text
 from canonical.identifiers import INVISIBLE, REMARK_CHARACTERS_MAX
 
 _LINE_END = re.compile("\r\n|[\r\x0b\x0c\x85\u2028\u2029]")
@@ -16,18 +15,13 @@ _CUT = "..."
 
 def sanitize_remark(remark: str) -> str:
     """Strip control and invisible characters from a remark, and truncate it with "..." if too long."""
-    text = _CONTROL.sub(" ", _LINE_END.sub("\n", decode_raw_text(remark)))
+    text = _CONTROL.sub(" ", _LINE_END.sub("\n", replace_undecoded(remark)))
     text = "\n".join(INVISIBLE.sub("", line) for line in text.split("\n")).strip()
     if len(text) > REMARK_CHARACTERS_MAX:
         return text[: REMARK_CHARACTERS_MAX - len(_CUT)] + _CUT
     return text
 
 
-def decode_raw_text(remark: str) -> str:
-    """Decode a text that holds undecoded bytes in their detected character set."""
-    if not _NO_TEXT.search(remark):
-        return remark
-    try:
-        return decode_text(remark.encode("utf-8", "surrogateescape"))
-    except (UndecodableError, UnicodeEncodeError):
-        return _NO_TEXT.sub("\N{REPLACEMENT CHARACTER}", remark)
+def replace_undecoded(remark: str) -> str:
+    """Replace each byte that is not in the message's character set."""
+    return _NO_TEXT.sub("\N{REPLACEMENT CHARACTER}", remark)

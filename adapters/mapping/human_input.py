@@ -41,6 +41,12 @@ _OTHER_CURRENCY: Final = re.compile(
 )
 _SHORTENED: Final = re.compile(r"[0-9.,]+(?:[千万億]+|k|m|mn|mio\.?|million)(?:株|口|円)?", re.IGNORECASE)
 _DASH: Final = re.compile(rf"[{_MINUS[:-1]}ー―─-]{{1,3}}")
+_MONTH, _DAY_OR_MONTH = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec|Mrz|Mai|Okt|Dez)", "[0-3]?[0-9]"
+_DAMAGED_CODE = re.compile(
+    r"\d+\.0|[1-9]\d{0,2}(?:,\d{3})+(?:\.0+)?|\d(?:[.,]\d+)?[Ee]\+\d+|\d+月\d+日"
+    rf"|\d\d?[-. ]+{_MONTH}(?:[- ]\d\d(?:\d\d)?)?|{_MONTH}[- ]\d\d"
+    rf"|{_DAY_OR_MONTH}[/.]{_DAY_OR_MONTH}[/.](?:19|20)\d\d|(?:19|20)\d\d[-/][01]?\d[-/]{_DAY_OR_MONTH}"
+)
 _CODE_AS_NUMBER: Final = re.compile(r"[1-9][0-9]{0,2}(?:,[0-9]{3})+|[1-9][0-9]*")
 
 _ERAS: Final = {"令": 2018, "R": 2018, "平": 1988, "H": 1988}  # each era's year 0, by its initial
@@ -163,6 +169,11 @@ def restore_code(text: str) -> str:
         return text
     whole = text.removesuffix(".0")
     return whole.replace(",", "") if _CODE_AS_NUMBER.fullmatch(whole) else text
+
+
+def is_damaged_code(text: str) -> bool:
+    """Return whether a spreadsheet has made a number or a date of a code, which may have lost zeros by it."""
+    return _DAMAGED_CODE.fullmatch(text) is not None
 
 
 def normalize_code(text: str) -> str:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Literal
 
+from adapters.charsets import narrow_unicode
 from adapters.file_errors import describe_read_error
 from adapters.messages import CodedText
 from adapters.openpgp.gpg import OpenPgpUnusableError
@@ -82,10 +83,8 @@ def _clean(raw: bytes, path: Path) -> bytes:
     """Undo what editors, PowerShell and `cat` do to armoured keys, which gpg would skip."""
     if len(raw) > KEY_FILE_BYTES_MAX:
         raise OpenPgpUnusableError(CodedText("openpgp_key_file_too_large", file=path))
-    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raw = raw.decode("utf-16", "replace").encode()
-    begin = b"-----BEGIN PGP "
-    return raw.replace(begin, b"\n" + begin) if begin in raw else raw
+    begin, armoured = b"-----BEGIN PGP ", narrow_unicode(raw)
+    return armoured.replace(begin, b"\n" + begin) if begin in armoured else raw
 
 
 def parse_listing(listing: bytes) -> tuple[OpenPgpKey, ...]:

@@ -70,7 +70,7 @@ def apply(
         who = load_identity(identity, read_secret(passphrase_file))
         merger = Merger(state.now, replace=replace, notify=print_remark)
         acts = load_own_changes(file, who, state.genesis, state.next_number(who.lei), merger, choices=choices)
-    elif is_own_data(file, choices):
+    elif is_own_data(file, state.now.find_charset(), choices):
         raise SetupError(
             f"{file} has a firm's own data: give --identity, or have it signed with `yakujo propose own-data`"
         )

@@ -112,10 +112,13 @@ def add(
     partner, choices = new.check_request(has_lists=bool(funds or ssis)), _sort_choices(column)
     _give_answers(context, new, choices[""], answer or ())
     given = FirmFiles(new, sample or (), funds=funds, ssis=ssis, securities=securities, fields=fields)
+    given.propose_charset(handover)
     if handover:
         given.add_folder(handover, Path(context.with_resource(TemporaryDirectory())))
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow, "files": files}
-    options, data = DraftOptions((), partner, is_blotter=blotter), given.read_lists(prepared_by, choices)
+    given.show_charset()
+    options = DraftOptions((), partner, is_blotter=blotter, charset=new.questions.charset)
+    data = given.read_lists(prepared_by, choices)
     _draft_and_prove(new, given, data, custodian or (), session, options=options, tariffs=tariffs)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from adapters.charsets import find_usual_charset
 from canonical.settlement.participants import find_custodian, is_bic
 from node.cli.client_screen import Rank, Screen
 from node.cli.keys_own import add_keys
@@ -53,7 +54,9 @@ class Addition:
         requested = list_requested_firms(files)
         self._known = known = {**requested, **state.now.by_lei}
         self.firm = _choose_firm(lei, known, details)
-        self.questions = QuestionFile(files.questions, lei)
+        declared = files.redraft.settings.charset if files.redraft else None
+        charset = declared or find_usual_charset(self.firm.bic, state.now.time_zone)
+        self.questions = QuestionFile(files.questions, lei, charset)
         covered = {*state.served_by(self.settings.sp), *requested.keys() - state.now.by_lei}
         self.needs_request = self.firm.lei not in covered
         named = [one.rpartition("=") for one in counterparties]

@@ -46,7 +46,8 @@ def draft_client(
         raise SetupError("give either --sample FILE or --custodian BIC, or --handover FOLDER")
     if samples and (fields or not is_fix_log(samples[0])):
         raws = [*map(read_client_file, samples)]
-        new.questions.choose_layout(list_layout_names(raws, fields.read_bytes() if fields else None))
+        described = fields.read_bytes() if fields else None
+        new.questions.choose_layout(list_layout_names(raws, described, options.charset))
     draft = new.questions.apply(
         lambda answers: _draft(
             new, samples, fields, banks, session, options=replace(options, answers=answers)

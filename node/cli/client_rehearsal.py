@@ -40,6 +40,7 @@ def run_rehearsal(
         )
     obstacles = [*readiness.signatures, *readiness.obstacles]
     screen.add(Rank.OBSTACLE, *(f"Obstacle: {one}" for one in obstacles))
+    screen.add(Rank.RESULT, *(f"Note: once its bank is confirmed, {one}" for one in readiness.further))
     screen.add(Rank.CHECK, *propose_terms(plan, readiness.terms))
     screen.add(Rank.VERDICT, save_report(plan, readiness).describe())
     screen.add(Rank.DETAIL, *_list_details(readiness))

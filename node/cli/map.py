@@ -1,10 +1,11 @@
 """`yakujo map`: draft, try, check and test mappings without a node."""
 
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, get_args
 
 import typer
 
+from adapters.charsets import UTF_8, Charset
 from adapters.errors import YakujoError
 from canonical.message import Role
 from node.cli.map_output import (
@@ -92,6 +93,9 @@ def new(
         Role | None, typer.Option(help="The sender's role. By default it is inferred from the fields.")
     ] = None,
     column: Columns = None,
+    charset: Annotated[
+        str, typer.Option(metavar="NAME", help="Of a sample that is not Unicode, such as cp1252 or cp932.")
+    ] = UTF_8,
     as_json: AsJson = False,
 ) -> None:
     """Draft a mapping from a sample: its layout and each field's likely meaning.
@@ -99,6 +103,8 @@ def new(
     CSV, Excel, JSON, XML and fixed width get a [table], as with `client add`. Open questions are listed under
     `undecided`, each with the line that answers it; the mapping cannot be used until they are resolved.
     """
+    if charset not in get_args(Charset):
+        raise typer.BadParameter(f"give one of {', '.join(get_args(Charset))}", param_hint="--charset")
     name = message_name(output or sample)
     found = draft_new_mapping(
         read_client_file(sample),
@@ -106,6 +112,7 @@ def new(
         role,
         fields.read_bytes() if fields else None,
         split_choices(column),
+        charset=charset,
     )
     files = save_new_mapping(found, output) if output else []
     if as_json:

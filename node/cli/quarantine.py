@@ -84,7 +84,8 @@ def quarantine(
 
 def _compare(view: StoreReader, state: Quarantine, custodian: str, file: Path) -> Quarantine:
     try:
-        after = pair_instructions(view, state, custodian, read_list_file(file, SettingsError))
+        raw = read_list_file(file, SettingsError, view.network_state.now.find_charset())
+        after = pair_instructions(view, state, custodian, raw)
     except FileRejectedError as error:
         raise SettingsError("\n".join(f"{file}: {one.text}" for one in error.problems)) from error
     new = after.known_as.keys() - state.known_as.keys()

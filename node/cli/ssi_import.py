@@ -37,7 +37,11 @@ def propose_details(
             )
         funds = SsiFunds(view.network_state, institution)
         reader = SsiListReader(
-            funds.identify, business_date(view.network_state.now), choices, funds.is_broker
+            funds.identify,
+            business_date(view.network_state.now),
+            choices,
+            funds.is_broker,
+            view.network_state.now.find_charset(institution),
         )
         details = reader.read_details(file)
         if unknown := funds.list_unknown(details):

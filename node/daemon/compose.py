@@ -59,6 +59,7 @@ from node.daemon.takeover_hooks import record_handlers
 from node.daemon.usage_records import keep_usage_records
 from node.daemon.workers import MakeWorkers, NodeWorkers, build_workers
 from node.onboarding.new_client.old_mappings import migrate_tables
+from node.onboarding.new_client.stored_charsets import record_charsets
 from node.onboarding.shadow.intake import ShadowIntake
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
@@ -132,6 +133,7 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
             migrate_tables(client)
         async with AsyncExitStack() as stack:
             store, found = await _attach(stack, settings, network, ring)
+            in_effect.append(settings := await store.write(partial(record_charsets, settings, network)))
             ledger = MirroredLedger(found.ledger, lambda: in_effect[0], store, found.growth.is_unreplicated)
             async with asyncio.TaskGroup() as group:
                 group.create_task(found.guard.run(), name="guard")

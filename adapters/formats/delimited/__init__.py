@@ -3,7 +3,7 @@
 The codec, for a file whose layout a mapping states:
     format, settings, layout         the entry point, a client's settings, and the mapping's [layout]
     wrong_file_types                 recognises a PDF or another file that is no table
-    dialect                          detects the character set, delimiter and quoting
+    dialect                          detects the delimiter and quoting
     sections, rows                   split a very large file into sections, and text into rows
     header, columns                  find the columns, and fit each row to them
     non_trade_rows, row_labels       recognise totals, notes and repeated headers

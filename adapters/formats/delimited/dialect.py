@@ -1,22 +1,21 @@
-"""Detect the character set, delimiter and quoting of a file, which may differ from its mapping's.
+"""Detect the delimiter and quoting of a file, which may differ from its mapping's.
 
 Users save the same table in several ways. The right dialect is the one in which the header has the known
-columns. The layout's character set and delimiter are tried first, and others if these find fewer.
+columns. The layout's delimiter is tried first, and others if it finds fewer.
 """
 
-import codecs
 import csv
 import io
 import re
 import unicodedata
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import lru_cache
 from itertools import chain, islice
 from typing import Final
 
-from adapters.charsets import UNSEEN
+from adapters.charsets import UNSEEN, decode_as
 from adapters.formats.delimited.cells import QUOTES
 from adapters.formats.delimited.layout import DelimitedLayout
 
@@ -24,24 +23,11 @@ HEADER_ROWS_MAX: Final = 50
 """The number of non-empty rows that are searched for a header."""
 
 SAMPLE_BYTES: Final = 1 << 16
-_MARKS: Final = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
-_OTHERS: Final = ("utf-8", "cp932", "euc_jp")
-_FOREIGN: Final = "gb18030"  # Chinese Windows encoding; it decodes nearly any bytes
-_WIDE: Final = ("utf-16-le", "utf-16-be")
-_ESCAPE: Final = b"\x1b"
-_BEYOND_ASCII: Final = re.compile(r"[^\0-\x7f]+")
-_DAMAGED: Final = re.compile("[\udc80-\udcff]+")
 DELIMITERS: Final = (",", "\t", ";", "|")
 _OTHER_DELIMITERS_MAX: Final = 4
 _COLUMNS_MIN: Final = 3  # to detect a delimiter by column count alone
 _MARK: Final = re.compile(r"[^\w\s'\"]|\x1f")
 _GROUPED: Final = re.compile(r"[0-9]{1,3}(?:,[0-9]{3})+(?:\.[0-9]+)?")
-_IN_UTF_32: Final = ("utf-32-le", "utf-32-be")
-_HEAD_BYTES: Final = 64
 
 REMARKS: Final = frozenset(
     (
@@ -78,14 +64,13 @@ _DRESSED: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class DelimitedDialect:
-    """The detected encoding (a Python codec), delimiter and quoting of a delimited file.
+    """The codec, and the detected delimiter and quoting of a delimited file.
 
-    names: known columns found in one row. is_spaced: spaces surround quotes. marks: non-standard quotes.
+    is_spaced: spaces surround quotes. marks: non-standard quotes.
     """
 
     encoding: str
     delimiter: str
-    names: int = 0
     is_spaced: bool = False
     marks: str = ""
 
@@ -111,38 +96,20 @@ def index_columns(columns: tuple[str, ...]) -> Mapping[str, str]:
     return {name: column for name, column in zip(plain, columns, strict=True) if plain.count(name) == 1}
 
 
-def detect_utf_32(raw: bytes) -> str:
-    """Return the codec's name if the file is in UTF-32, else an empty string."""
-    head = raw[: min(len(raw), _HEAD_BYTES) // 4 * 4]
-    for encoding in _IN_UTF_32 if b"\0\0" in head else ():
-        if "\0" not in (_decoded(head, encoding, "strict") or "\0"):
-            return encoding
-    return ""
-
-
-def strip_wrong_bom(raw: bytes) -> bytes:
-    """Remove a UTF-8 byte order mark from a file that is not really in UTF-8."""
-    if not raw.startswith(codecs.BOM_UTF8):
-        return raw
-    sample = _whole_lines(raw[:SAMPLE_BYTES])
-    is_right = _decoded(sample, "utf-8", "strict") is not None or _is_nearly(sample[3:], "utf-8", 4)
-    return raw if is_right else raw.removeprefix(codecs.BOM_UTF8)
-
-
-def detect_dialect(raw: bytes, layout: DelimitedLayout) -> DelimitedDialect:
-    """Detect a file's encoding, delimiter and quoting, preferring those of its layout."""
-    sample = _whole_lines(strip_wrong_bom(raw[:SAMPLE_BYTES]))
-    found = _detect_dialect(sample, layout)
-    found = replace(found, marks=_marks(sample.decode(found.encoding, "replace"), found.delimiter, layout))
-    spaces = (f"{found.delimiter} ", f"{layout.quote} ")
-    if not layout.quote or not (b"\0" in sample or any(each.encode() in sample for each in spaces)):
-        return found
-    text = sample.decode(found.encoding, "replace")
-    return replace(found, is_spaced=has_spaced_quotes(text, found.delimiter, layout.quote))
+def detect_dialect(start: bytes, codec: str, layout: DelimitedLayout) -> DelimitedDialect:
+    """Detect a file's delimiter and quoting, preferring those of its layout. start: its first bytes."""
+    text = decode_as(start[:SAMPLE_BYTES], codec, is_strict=False).removeprefix("\ufeff")
+    end = max(text.rfind("\n"), text.rfind("\r")) + 1
+    text = text[:end] if len(start) >= SAMPLE_BYTES and end else text  # the last line may be cut
+    delimiter = _find_by_names(text, layout) if layout.header else _without_names(text, layout)
+    is_spaced = bool(layout.quote) and has_spaced_quotes(text, delimiter, layout.quote)
+    return DelimitedDialect(codec, delimiter, is_spaced, _marks(text, delimiter, layout))
 
 
 def has_spaced_quotes(text: str, delimiter: str, quote: str) -> bool:
     """Return whether spaces stand between a delimiter and a quoted cell."""
+    if f"{delimiter} " not in text and f"{quote} " not in text:
+        return False
     between, quote = re.escape(delimiter), re.escape(quote)
     within = rf"{quote}[^{quote}\r\n]*{quote}"
     quoted = rf"{between} +{within} *(?:{between}|[\r\n]|$)|(?:{between}|^){within} +{between}"
@@ -173,86 +140,9 @@ def _marks(text: str, delimiter: str, layout: DelimitedLayout) -> str:
     return ""
 
 
-def _detect_dialect(sample: bytes, layout: DelimitedLayout) -> DelimitedDialect:
-    own = "utf-8-sig" if layout.encoding.startswith("utf") else layout.encoding
-    marked = next((encoding for mark, encoding in _MARKS if sample.startswith(mark)), "")
-    best = DelimitedDialect(marked or _likely(sample, own), layout.delimiter)
-    for encoding, errors in _tries(sample, own, marked):
-        text = _decoded(sample, encoding, errors)
-        if text is None:
-            continue
-        if not layout.header:
-            return DelimitedDialect(encoding, _without_names(text, layout))
-        if encoding == _FOREIGN and not any(name in text for name in layout.columns if not name.isascii()):
-            continue
-        found = _found(text, encoding, layout)
-        if found.names >= len(layout.must_have) and found.names > 1:
-            return found
-        best = max(best, found, key=lambda reading: reading.names)
-    return best
-
-
-def _likely(sample: bytes, own: str) -> str:
-    """Guess the encoding of a file without known columns, so that its rejection is legible."""
-    is_utf_8 = not sample.isascii() and _decoded(sample, "utf-8", "strict") is not None
-    return "utf-8" if is_utf_8 else own
-
-
-def _encodings(sample: bytes, own: str) -> Iterator[str]:
-    if b"\0" in sample:
-        yield from _WIDE
-    yield own
-    if sample.isascii():
-        if _ESCAPE in sample:
-            yield "iso2022_jp"
-        return
-    yield from (other for other in _OTHERS if not own.startswith(other))
-    yield _FOREIGN
-
-
-def _tries(sample: bytes, own: str, marked: str) -> Iterator[tuple[str, str]]:
-    """Yield candidate encodings, each with an error handler, since a few bytes may be damaged."""
-    if marked:
-        yield from ((marked, errors) for errors in ("strict", "replace"))
-        return
-    if _is_nearly(sample, "utf-8", 4):  # other encodings rarely pass for UTF-8
-        yield "utf-8", "surrogateescape"
-    yield from ((encoding, "strict") for encoding in _encodings(sample, own))
-    yield from ((encoding, "surrogateescape") for encoding in _OTHERS[1:] if _is_nearly(sample, encoding, 20))
-
-
-def _is_nearly(sample: bytes, encoding: str, often: int) -> bool:
-    """Return whether some bytes are damaged, but valid non-ASCII characters are `often` times more."""
-    try:
-        sample.decode(encoding)
-    except UnicodeDecodeError as error:
-        if sample[: error.start].isascii():
-            return False  # the first non-ASCII character is invalid, so skip the rest
-    else:
-        return False
-    beyond = "".join(_BEYOND_ASCII.findall(sample.decode(encoding, "surrogateescape")))
-    damaged = sum(map(len, _DAMAGED.findall(beyond)))
-    return len(beyond) - damaged >= often * damaged
-
-
-def _whole_lines(sample: bytes) -> bytes:
-    """Drop a full sample's last line, which may be cut within a character."""
-    end = max(sample.rfind(b"\n"), sample.rfind(b"\r")) + 1
-    return sample[:end] if len(sample) == SAMPLE_BYTES and end else sample
-
-
-def _decoded(sample: bytes, encoding: str, errors: str) -> str | None:
-    if encoding.startswith("utf-16"):
-        sample = sample[: len(sample) // 2 * 2]  # its last line end may have been cut in two
-    try:
-        return sample.decode(encoding, errors)
-    except UnicodeDecodeError:
-        return None
-
-
-def _found(text: str, encoding: str, layout: DelimitedLayout) -> DelimitedDialect:
+def _find_by_names(text: str, layout: DelimitedLayout) -> str:
     """Pick the delimiter that yields the most known column names, preferring the layout's."""
-    best = DelimitedDialect(encoding, layout.delimiter)
+    best, most = layout.delimiter, 0
     quotes = layout.quote + "".join(QUOTES) if layout.quote else ""
     lines = [line for line in text[:SAMPLE_BYTES].splitlines() if line.strip()][:HEADER_ROWS_MAX]
     usual = dict.fromkeys((layout.delimiter, *DELIMITERS))
@@ -260,8 +150,8 @@ def _found(text: str, encoding: str, layout: DelimitedLayout) -> DelimitedDialec
         for line in lines:
             cells = [cell.strip().strip(quotes) for cell in line.split(delimiter)]
             names = len(find_known_columns(cells, layout))
-            if names > max(best.names, delimiter not in usual):  # a name before a colon is no header
-                best = DelimitedDialect(encoding, delimiter, names)
+            if names > max(most, delimiter not in usual):  # a name before a colon is no header
+                best, most = delimiter, names
             if names >= max(len(layout.must_have), 2):
                 return best
     return best

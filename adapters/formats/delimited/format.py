@@ -8,13 +8,14 @@ A bad row invalidates only its own group. If its group cannot be determined, the
 because any group might be missing that row.
 """
 
-import codecs
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import compress
 from typing import BinaryIO, Final
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import choose_codec, describe_undecodable
 from adapters.format import Fields, NativeMessage
 from adapters.formats.delimited.ambiguous_numbers import find_ambiguous, find_rounded, to_decimal_comma
 from adapters.formats.delimited.cell_errors import (
@@ -25,14 +26,7 @@ from adapters.formats.delimited.cell_errors import (
 )
 from adapters.formats.delimited.cells import escape_cell, normalize_cell
 from adapters.formats.delimited.columns import FileHeader
-from adapters.formats.delimited.dialect import (
-    REMARKS,
-    SAMPLE_BYTES,
-    detect_dialect,
-    detect_utf_32,
-    plain_name,
-    strip_wrong_bom,
-)
+from adapters.formats.delimited.dialect import REMARKS, SAMPLE_BYTES, detect_dialect, plain_name
 from adapters.formats.delimited.header import read_header
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
 from adapters.formats.delimited.rows import (
@@ -53,6 +47,7 @@ from adapters.mapping.human_input import normalize_number
 from adapters.sections import FileSection, FileSurvey
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
+_UNDECODED: Final = re.compile("[\ud800-\udfff]")
 _NUL: Final = "\0"
 _HIDING: Final = (Rule.UNDECODABLE, Rule.MALFORMED)
 """The rules broken by a cell whose value cannot be known."""
@@ -72,10 +67,10 @@ _JIS_TWINS: Final = str.maketrans(
 
 
 class DelimitedFormat:
-    """The codec of CSV, TSV or Excel files of one layout."""
+    """The codec of CSV, TSV or Excel files of one layout. charset: of incoming files, if not the layout's."""
 
-    def __init__(self, layout: DelimitedLayout) -> None:
-        self._layout = layout
+    def __init__(self, layout: DelimitedLayout, charset: str = "") -> None:
+        self._layout, self._charset = layout, charset or layout.encoding.removesuffix("-sig")
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode a message per row or group of rows; a rejected file gives one without fields."""
@@ -88,8 +83,9 @@ class DelimitedFormat:
         """Find where a large file can be cut into sections. Workbooks are compressed and not cut."""
         head = file.read(SAMPLE_BYTES)
         depends = self._layout.told_by_meaning or bool(self._layout.told_by_sign)
-        is_whole = depends or is_workbook(head) or bool(detect_utf_32(head))
-        return FileSurvey() if is_whole else survey_file(file, self._layout)
+        return (
+            FileSurvey() if depends or is_workbook(head) else survey_file(file, self._layout, self._charset)
+        )
 
     def decode_section(self, section: FileSection, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode the messages in one section of a large file. See SectionedFormat."""
@@ -120,17 +116,23 @@ class DelimitedFormat:
         """Read the header and the trade rows. Raises FileRejectedError."""
         if is_workbook(raw):
             return read_header(read_workbook_rows(raw, self._layout), self._layout)
-        if encoding := detect_utf_32(raw):
-            raw = codecs.BOM_UTF8 + raw.decode(encoding, "replace").removeprefix(_BYTE_ORDER_MARK).encode()
         reject_wrong_file_type(raw)
-        raw = strip_wrong_bom(raw)
-        reading = detect_dialect(raw, self._layout)
+        reading = detect_dialect(raw, choose_codec(raw, self._charset), self._layout)
         rows = read_rows(raw, self._layout, reading)
         has_commas, is_foreign = reading.has_commas(raw, self._layout), reading.is_foreign(self._layout)
-        return read_header(rows, self._layout, has_commas=has_commas, is_foreign=is_foreign)
+        try:
+            return read_header(rows, self._layout, has_commas=has_commas, is_foreign=is_foreign)
+        except FileRejectedError as refused:
+            # A file in another character set seems to lack its columns, so that cause comes first.
+            lines = (row.line for row in rows if any(map(_UNDECODED.search, row.cells)))
+            if (line := next(lines, None)) is None:
+                raise
+            text = describe_undecodable(reading.encoding, line)
+            cause = build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=text, line=line)
+            raise FileRejectedError(cause, *refused.problems) from refused
 
     def _messages_below(self, header: FileHeader, body: Iterable[DelimitedRow]) -> Iterator[NativeMessage]:
-        readings = [_parse_row(row, header, self._layout) for row in body]
+        readings = [_parse_row(row, header, self._layout, self._charset) for row in body]
         if not self._layout.group_by:
             return (
                 _stray([reading], self._layout)
@@ -155,7 +157,7 @@ class _ParsedRow:
     may_show_errors: bool = False
 
 
-def _parse_row(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> _ParsedRow:
+def _parse_row(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout, charset: str) -> _ParsedRow:
     cells, fields = row.cells, Fields({LINE: str(row.line)})
     reading = _ParsedRow(row.line, fields, row.problem is None and len(cells) == header.width)
     if row.problem is not None:
@@ -170,6 +172,9 @@ def _parse_row(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -
     for column, texts in layout.alike.items():
         if column in fields:
             fields[column] = texts.get(_text(fields, column).strip(), _text(fields, column))
+    text = "".join(row.cells)
+    if not text.isprintable() and ILLEGIBLE.search(text):
+        _make_legible(reading, charset)
     _check_cells(reading, row, header, layout)
     return reading
 
@@ -177,8 +182,6 @@ def _parse_row(row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -
 def _check_cells(reading: _ParsedRow, row: DelimitedRow, header: FileHeader, layout: DelimitedLayout) -> None:
     """Add a problem for each unreliable cell of a row."""
     text = "".join(row.cells)
-    if not text.isprintable() and ILLEGIBLE.search(text):
-        _make_legible(reading)
     if "E+" in text or "e+" in text:
         reading.problems += find_rounded(row, header)
     if may_show_errors(text):
@@ -224,20 +227,20 @@ def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
     return build_problem(field=WHOLE_ROW, rule=Rule.STRUCTURE, text=text, line=row.line)
 
 
-def _make_legible(reading: _ParsedRow) -> None:
+def _make_legible(reading: _ParsedRow, charset: str) -> None:
     """Replace undecodable characters and record a problem for each affected cell."""
     for column in reading.fields:
         cell = _text(reading.fields, column)
         if not ILLEGIBLE.search(cell):
             continue
         reading.fields[column] = replace_illegible(cell)
-        cause = "a NUL byte" if _NUL in cell else "bytes that are not in the file's character set"
+        nul = "The cell holds a NUL byte; write it again in the agreed encoding."
         reading.problems.append(
             build_problem(
                 field=column,
                 value=shortened(replace_illegible(cell)),
                 rule=Rule.UNDECODABLE,
-                text=f"The cell holds {cause}; write it again in the agreed encoding.",
+                text=nul if _NUL in cell else describe_undecodable(charset, reading.line),
                 line=reading.line,
             )
         )

@@ -8,12 +8,13 @@ from itertools import islice
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import UTF_8, UndecodableError, choose_codec, decode_text
 from adapters.formats.delimited.cells import normalize_cell
-from adapters.formats.delimited.column_names import find_meaning
-from adapters.formats.delimited.dialect import DELIMITERS, HEADER_ROWS_MAX, plain_name, strip_wrong_bom
+from adapters.formats.delimited.dialect import DELIMITERS, HEADER_ROWS_MAX, plain_name
 from adapters.formats.delimited.grid_cells import COLUMNS_MAX, EMPTY, Grid, GridCell, GridRow
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
 from adapters.formats.delimited.rows import (
+    RARE_LINE_ENDS,
     SPLIT,
     WHOLE_FILE,
     FileRejectedError,
@@ -24,7 +25,6 @@ from adapters.formats.delimited.rows import (
 )
 from adapters.formats.delimited.unknown_text import (
     DECLARED_DELIMITER,
-    decode_text,
     find_delimiter,
     normalize_quotes,
 )
@@ -37,13 +37,22 @@ from adapters.formats.delimited.workbook import (
 )
 from adapters.formats.delimited.workbook_file import WorkbookFile, Worksheet
 from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
+from adapters.messages import CodedText
 from canonical.problems import Rule
 
-__all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_grids", "read_sheet"]
+__all__ = [
+    "Grid",
+    "GridCell",
+    "GridRow",
+    "decode_table",
+    "read_grid",
+    "read_grids",
+    "read_sheet",
+    "to_unicode",
+]
 
 _CELL_CHARACTERS: Final = DelimitedLimits().characters_max
 _SHARED_CELLS_MAX: Final = 4_096  # most texts recur in nearby rows, which then share one cell
-_TOP_CHARACTERS: Final = 2_000
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
 """A row that stands in one cell is taken apart if it has as many parts."""
@@ -61,11 +70,7 @@ _NAMES_MIN: Final = 4  # of the five above; a position or price list has only th
 _SIDE: Final = re.compile(r"[買売](?:付け?|い|り)?|b|s|buy|sell|bought|sold|(?:ver)?kauf|achat|vente")
 _FIGURES_MIN: Final = 2  # numeric cells in a trade row
 _NOTE_CELLS_MAX: Final = 3  # such as a column, its meaning and its unit
-_UNDECODED: Final = re.compile("[\0\ufffd\ud800-\udfff]")
-_WESTERN: Final = re.compile(
-    rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]|\x89(?![@-~\x80-\xfc])"
-)
-"""Accented letters within words, and the signs for euro, pound, number and per mille, in Windows-1252."""
+_LOST: Final = re.compile("[\0\ufffd]")
 
 
 def read_grid(raw: bytes, *, bytes_max: int, rows_max: int, characters_max: int = _CELL_CHARACTERS) -> Grid:
@@ -114,35 +119,25 @@ def _read_text_cell(written: str) -> GridCell:
     return GridCell(text) if (text := normalize_cell(written)) else EMPTY
 
 
-def decode_table(raw: bytes) -> str:
-    """Decode a text file. Raises FileRejectedError if a character is lost."""
+def to_unicode(raw: bytes, charset: str) -> bytes:
+    """Return a file as all readers of tables take it: a workbook or Unicode. Raises FileRejectedError."""
+    if is_workbook(raw) or choose_codec(raw, charset).startswith("utf"):
+        return raw
+    return decode_table(raw, charset).encode("utf-8-sig")
+
+
+def decode_table(raw: bytes, charset: str = UTF_8) -> str:
+    """Decode a text file. charset: for one that is not Unicode. Raises FileRejectedError."""
     reject_wrong_file_type(raw)
-    text = detect_encoding(raw)[1].rstrip("\0\x1a")
-    if lost := _UNDECODED.search(text):
-        line = sum(1 for _ in split_lines(text[: lost.end()]))
-        reason = "The file holds bytes that are not in its character set; save it as CSV UTF-8 or as .xlsx."
-        raise FileRejectedError(
-            build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=reason, line=line)
-        )
-    return text
-
-
-def detect_encoding(raw: bytes) -> tuple[str, str]:
-    """Return a text file's encoding and its text."""
-    raw = strip_wrong_bom(raw)
-    encoding, text = decode_text(raw)
-    if encoding.startswith("utf"):
-        return encoding, text
-    if _WESTERN.sub(b"", raw).isascii():
-        return "cp1252", raw.decode("cp1252")
-    chinese = raw.decode("gb18030", "replace")  # it decodes nearly any bytes, so headings must prove it
-    is_chinese = _count_headings(chinese) >= _count_headings(text) + _NAMES_MIN
-    return ("gb18030", chinese) if is_chinese else (encoding, text)
-
-
-def _count_headings(text: str) -> int:
-    """Count the known headings in Chinese characters at the top of a file."""
-    return sum(bool(find_meaning(one)) for one in set(re.findall("[一-鿿]+", text[:_TOP_CHARACTERS])))
+    try:
+        text = decode_text(raw, charset).rstrip("\0\x1a")
+        if lost := _LOST.search(text):
+            line = sum(1 for _ in split_lines(text[: lost.end()]))
+            raise UndecodableError(CodedText("lost_character", line=line), line)  # noqa: TRY301 - one report
+    except UndecodableError as error:
+        problem = build_problem(field=WHOLE_FILE, rule=Rule.UNDECODABLE, text=error.text, line=error.line)
+        raise FileRejectedError(problem) from error
+    return text if any(end in text.strip() for end in "\r\n") else text.translate(RARE_LINE_ENDS)
 
 
 def _find_commonest_delimiter(text: str) -> str:

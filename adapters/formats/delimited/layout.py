@@ -5,6 +5,8 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
+from adapters.charsets import Charset
+
 ROWS: Final = "rows"
 """The key that holds a group's rows. No column may have this name."""
 LINE: Final = "@line"
@@ -44,9 +46,10 @@ class DelimitedLayout(BaseModel):
     """The character between cells."""
     quote: str = Field(default='"', max_length=1)
     """The quotation mark. Empty for files without quoting."""
-    encoding: Literal["utf-8", "utf-8-sig", "cp932", "cp1252", "euc_jp", "gb18030"] = "utf-8"
-    """The encoding of files that the node writes. It reads others too. `utf-8-sig` has a byte order mark. A
-    character that the encoding lacks is written as 〓, or in `cp1252` as a question mark."""
+    encoding: Charset | Literal["utf-8-sig"] = "utf-8"
+    """The encoding of files that the node writes. `utf-8-sig` has a byte order mark. A character that the
+    encoding lacks is written as 〓, or else as a question mark. The node also reads this one, unless the
+    client has a `charset`."""
     newline: Literal["\r\n", "\n"] = "\r\n"
     """The line end in files that the node writes. It reads CR LF, LF and CR."""
     spreadsheet: bool | Literal["formulas"] = True

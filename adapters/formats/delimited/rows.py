@@ -14,6 +14,7 @@ from operator import itemgetter
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import decode_as
 from adapters.formats.delimited.dialect import DelimitedDialect, compile_quoted_cell
 from adapters.formats.delimited.layout import DelimitedLayout
 from canonical.problems import Problem, Rule
@@ -141,8 +142,7 @@ def row_characters_max(layout: DelimitedLayout) -> int:
 
 def _text(raw: bytes, layout: DelimitedLayout, reading: DelimitedDialect) -> str:
     check_size(raw, layout.limits.bytes_max)
-    errors = "replace" if reading.encoding.startswith("utf-16") else "surrogateescape"
-    text = raw.removesuffix(DOS_END_OF_FILE).decode(reading.encoding, errors)
+    text = decode_as(raw, reading.encoding, is_strict=False).removeprefix("\ufeff").removesuffix("\x1a")
     is_one_line = layout.header and _LINE_END.search(text.strip()) is None
     return text.translate(RARE_LINE_ENDS) if is_one_line else text
 

@@ -16,6 +16,7 @@ from typing import BinaryIO, Final, Literal, TypeAlias
 from pydantic import BaseModel, ValidationError
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import Charset, choose_codec, decode_as, is_wide
 from adapters.formats.delimited.ambiguous_numbers import DecimalCommaDetector, normalize_decimals
 from adapters.formats.delimited.cell_errors import is_error
 from adapters.formats.delimited.cells import QUOTES, normalize_cell
@@ -63,11 +64,6 @@ from canonical.problems import Problem, Rule
 
 _READ_BYTES: Final = 1 << 18
 _POWER: Final = re.compile(r"[0-9][Ee]\+[0-9]")  # a code that a spreadsheet has rounded
-_MARKS: Final = {
-    "utf-8-sig": (codecs.BOM_UTF8, "utf-8"),
-    "utf-16-le": (codecs.BOM_UTF16_LE, "utf-16-le"),
-    "utf-16-be": (codecs.BOM_UTF16_BE, "utf-16-be"),
-}
 
 
 _Placed: TypeAlias = tuple[DelimitedRow, Place]
@@ -88,7 +84,7 @@ class _Lines:
         file.seek(start)
 
     def __iter__(self) -> Iterator[str]:
-        taken = self._wide() if self._encoding.startswith("utf-16") else self._plain()
+        taken = self._wide() if is_wide(self._encoding) else self._plain()
         for text, size in taken:
             self.offset += size
             self.count += 1
@@ -105,9 +101,9 @@ class _Lines:
         while piece := self._read():
             lines = (rest + piece).splitlines(keepends=True)  # bytes split only at \r and \n
             rest = lines.pop() if len(lines[-1]) <= self._bytes_max else b""
-            yield from ((line.decode(self._encoding, "surrogateescape"), len(line)) for line in lines)
+            yield from ((decode_as(line, self._encoding, is_strict=False), len(line)) for line in lines)
         for line in rest.removesuffix(DOS_END_OF_FILE).splitlines(keepends=True):
-            yield line.decode(self._encoding, "surrogateescape"), len(line)
+            yield decode_as(line, self._encoding, is_strict=False), len(line)
 
     def _wide(self) -> Iterator[tuple[str, int]]:
         decoder, rest = codecs.getincrementaldecoder(self._encoding)("replace"), ""
@@ -122,7 +118,7 @@ class _Lines:
 class _FileFacts(BaseModel):
     """The facts about a file that are needed to decode one of its sections. See FileHeader."""
 
-    encoding: Literal["utf-8", "cp932", "euc_jp", "iso2022_jp", "gb18030", "utf-16-le", "utf-16-be"]
+    encoding: Charset | Literal["utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"]
     delimiter: str
     places: dict[str, int]
     width: int
@@ -151,15 +147,16 @@ class _FileFacts(BaseModel):
         )
 
 
-def survey_file(file: BinaryIO, layout: DelimitedLayout) -> FileSurvey:
+def survey_file(file: BinaryIO, layout: DelimitedLayout, charset: str) -> FileSurvey:
     """Scan a delimited file to find where it can be cut into sections. See SectionedFormat.survey."""
     size = file.seek(0, os.SEEK_END)
     file.seek(0)
     head = file.read(SAMPLE_BYTES)
-    reading = detect_dialect(head, layout)
+    encoding = choose_codec(head, charset, iter(partial(file.read, _READ_BYTES), b""))
+    reading = detect_dialect(head, encoding, layout)
     is_foreign = reading.is_foreign(layout)
     layout = layout.model_copy(update={"delimiter": reading.delimiter})
-    mark, encoding = _characters(reading.encoding, head)
+    mark = "\ufeff".encode(encoding) if encoding.startswith("utf") else b""
     start = len(mark) if head.startswith(mark) else 0
     look = _FileSurvey(file, start, encoding, layout, reading, is_foreign=is_foreign)
     may_be_whole = size <= layout.limits.bytes_max
@@ -186,8 +183,7 @@ def read_section_rows(
         raise FileRejectedError(NO_SECTION)
     header = FileHeader(**{each.name: getattr(known, each.name) for each in fields(FileHeader)})
     layout = layout.model_copy(update={"delimiter": known.delimiter})
-    errors = "replace" if known.encoding.startswith("utf-16") else "surrogateescape"
-    lines = split_lines(raw.decode(known.encoding, errors))
+    lines = split_lines(decode_as(raw, known.encoding, is_strict=False))
     lines = standardize_quotes(lines, layout, is_spaced=known.is_spaced, marks=known.marks)
     above = RowFiller(header, layout)  # a section begins with a message
     rows = (
@@ -198,15 +194,6 @@ def read_section_rows(
     if not found:
         raise FileRejectedError(NO_SECTION)
     return header, found
-
-
-def _characters(encoding: str, head: bytes) -> tuple[bytes, str]:
-    """Return the byte order mark that a file may start with, and the encoding of the rest."""
-    if encoding == "utf-16":
-        encoding = "utf-16-be" if head.startswith(codecs.BOM_UTF16_BE) else "utf-16-le"
-    if head.startswith(codecs.BOM_UTF8):
-        return codecs.BOM_UTF8, encoding.removesuffix("-sig")
-    return _MARKS.get(encoding, (b"", encoding))
 
 
 class _FileSurvey:

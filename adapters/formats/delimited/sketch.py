@@ -4,6 +4,7 @@ import csv
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from adapters.charsets import UTF_8, choose_codec, decode_text
 from adapters.formats.delimited.ambiguous_numbers import (
     find_comma_columns,
     to_decimal_point,
@@ -13,7 +14,7 @@ from adapters.formats.delimited.grid import GridCell, GridRow, read_sheet
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.sample_table import SampleTable, split_table
-from adapters.formats.delimited.unknown_text import decode_text, find_delimiter, normalize_quotes
+from adapters.formats.delimited.unknown_text import find_delimiter, normalize_quotes
 from adapters.formats.delimited.workbook import is_workbook, open_workbook, read_sheets
 from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
 
@@ -37,13 +38,14 @@ _WIDTH_MAX: Final = 16_384  # columns, as in Excel
 _WIDTH_MIN: Final = 2  # columns
 
 
-def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
+def sketch(raw: bytes, _: FieldSpecification, charset: str) -> LayoutSketch | None:
     """Infer a draft layout and its columns from a sample file; None if it is not a table."""
     layout: dict[str, Any] = {}
     if is_workbook(raw):
-        encoding, rows = "cp932", _of_workbook(raw)
+        encoding, rows = charset, _of_workbook(raw)
     else:
-        encoding, text = decode_text(raw)
+        encoding, text = choose_codec(raw, charset), decode_text(raw, charset, is_strict=False)
+        text = text.removesuffix("\x1a")
         delimiter = find_delimiter(text)
         if not delimiter or text.lstrip()[:1] in ("<", "{", "["):
             return None
@@ -52,10 +54,10 @@ def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
     width = max((len(row.cells) for row in rows), default=0)
     if not _WIDTH_MIN <= width <= _WIDTH_MAX:
         return None
-    layout["encoding"] = "utf-8" if encoding.startswith("utf") else "cp932"
+    layout["encoding"] = UTF_8 if encoding.startswith("utf") else encoding
     table = split_table(rows, width)
     numbered = [f"column {number}" for number in range(1, width + 1)]
-    names = numbered if table.header is None else _names(table.header, width, layout["encoding"])
+    names = numbered if table.header is None else _names(table.header, width)
     named = [at for at, name in enumerate(names) if name and name not in names[:at]]
     if table.header is None:
         layout["header"] = False
@@ -119,19 +121,14 @@ def _of_workbook(raw: bytes) -> list[GridRow]:
         return []
 
 
-def _names(header: Sequence[str], width: int, encoding: str) -> list[str]:
+def _names(header: Sequence[str], width: int) -> list[str]:
     """Return single-line column names, with a mapping path's special characters made full-width.
 
     Header matching accepts both forms.
     """
     names = [" ".join(cell.split()).translate(_WIDE) for cell in [*header, *[""] * (width - len(header))]]
-    return [name.upper() if name == ROWS else name if _is_legible(name, encoding) else "" for name in names]
+    return [name.upper() if name == ROWS else name if _is_legible(name) else "" for name in names]
 
 
-def _is_legible(name: str, encoding: str) -> bool:
-    """Return whether a name is undamaged and can be written in this encoding."""
-    try:
-        name.encode(encoding)
-    except UnicodeEncodeError:
-        return False
+def _is_legible(name: str) -> bool:
     return name.isprintable() and "\ufffd" not in name

@@ -1,8 +1,7 @@
-"""Detect the character set, delimiter and quotes of a text file for which there is no layout yet."""
+"""Detect the delimiter and quotes of a text file for which there is no layout yet."""
 
 import csv
 import re
-import unicodedata
 from collections import Counter
 from collections.abc import Iterator
 from itertools import islice
@@ -13,55 +12,19 @@ from adapters.formats.delimited.dialect import (
     DELIMITERS,
     HEADER_ROWS_MAX,
     compile_quoted_cell,
-    detect_utf_32,
     has_spaced_quotes,
 )
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.rows import RARE_LINE_ENDS, split_lines, standardize_quotes
+from adapters.formats.delimited.rows import split_lines, standardize_quotes
 
 DECLARED_DELIMITER: Final = re.compile(r'"?sep=([,;\t|~^:])"?[,; \t]*(?=[\r\n])', re.IGNORECASE)
 """The first line by which a file tells Excel its delimiter."""
 
-_ENCODINGS: Final = ("utf-8-sig", "cp932", "euc_jp")
 _OTHER_DELIMITERS: Final = "~^:，、：；｜～"
 _OTHER_WIDTH_MIN: Final = 5  # columns needed to trust these delimiters: times contain colons too
-_DAMAGED_MAX: Final = 5  # text is UTF-8 if fewer than 1 in this many non-ASCII characters are invalid
 _ROWS_MAX: Final = 1_000  # more rows add little information
 _ROWS_MIN: Final = 2  # a header and a trade
 _WIDTH_MIN: Final = 2  # of a table
-
-
-def decode_text(raw: bytes) -> tuple[str, str]:
-    """Return a file's encoding and text, choosing the encoding with the fewest rare characters."""
-    if encoding := detect_utf_32(raw):
-        return "utf-32", raw.decode(encoding, "replace").removeprefix("\ufeff")
-    if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return "utf-16", raw.decode("utf-16", "replace")
-    found = []
-    nearly = raw.decode("utf-8", "replace")
-    if _DAMAGED_MAX * nearly.count("\ufffd") < len(nearly) - len(nearly.encode("ascii", "ignore")):
-        return "utf-8", nearly.removeprefix("\ufeff").removesuffix("\x1a")
-    for encoding in _ENCODINGS:
-        try:
-            text = raw.removesuffix(b"\x1a").decode(encoding)
-        except UnicodeDecodeError:
-            continue
-        found.append((0 if text.isascii() else _rare(text), encoding, text))
-        if encoding == "utf-8-sig":
-            break
-    if not found:
-        return "cp932", raw.decode("cp932", "replace")
-    _, encoding, text = min(found, key=lambda one: one[0])
-    return encoding.removesuffix("-sig"), text.translate(RARE_LINE_ENDS) if _is_one_line(text) else text
-
-
-def _is_one_line(text: str) -> bool:
-    return not any(end in text.strip() for end in "\r\n")
-
-
-def _rare(text: str) -> int:
-    """Count half-width kana and private-use characters; many suggest the wrong encoding."""
-    return sum("\uff61" <= letter <= "\uff9f" or unicodedata.category(letter) == "Co" for letter in text)
 
 
 def find_delimiter(text: str) -> str:

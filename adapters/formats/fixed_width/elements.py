@@ -11,7 +11,7 @@ from adapters.formats.fixed_width.layout import LINE, ROWS, SLOT, FixedWidthLayo
 from canonical.problems import Problem, Rule
 
 
-def read_elements(raw: bytes, layout: FixedWidthLayout) -> list[Element]:
+def read_elements(raw: bytes, layout: FixedWidthLayout, _: str) -> list[Element]:
     """Return a nameless element that holds the file's records. Raises DocumentError."""
     detail = layout.record("detail")
     count = max(len(raw) // layout.record_bytes, raw.count(b"\n"), raw.count(b"\r"))

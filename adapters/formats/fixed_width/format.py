@@ -9,7 +9,6 @@ A bad field invalidates only its own message. The whole file is rejected if reco
 one has the wrong length or an unknown prefix, or the trailer's counts or totals are wrong.
 """
 
-import codecs
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -18,6 +17,7 @@ from decimal import Decimal
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import decode_text, narrow_unicode
 from adapters.control_totals import parse_summand
 from adapters.format import Fields, NativeMessage
 from adapters.formats.fixed_width.ebcdic import decode_field, encode_field
@@ -38,11 +38,6 @@ _LINE_ENDS = (b"\r\n", b"\n", b"\r")
 _LINE_ENDS_OF_MAINFRAMES = (b"\r\x25", b"\x25", b"\x15")
 NOTHING = "The file has no details; if you have nothing to send, send no file."
 DOS_END_OF_FILE = b"\x1a"
-_MARKS: Final = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 _BODY: Final = ("parent", "detail")
 _DIGITS: Final = ("number", "zoned")
 
@@ -134,12 +129,11 @@ class FixedWidthFormat:
 
     def _unmarked(self, raw: bytes) -> bytes:
         """Convert a file that an editor saved with a byte order mark to the layout's encoding."""
-        encoding = next((name for mark, name in _MARKS if raw.startswith(mark)), "")
-        if not encoding or self._is_binary or self._layout.is_ebcdic:
+        if self._is_binary or self._layout.is_ebcdic or narrow_unicode(raw) == raw:
             return raw
         try:
-            return raw.decode(encoding).encode(self._layout.encoding)
-        except UnicodeError as error:
+            return decode_text(raw).encode(self._layout.encoding)
+        except ValueError as error:
             text = f"The file has characters outside the agreed encoding: save it in {self._layout.encoding}."
             raise RecordsRejectedError(Rule.UNDECODABLE, text) from error
 

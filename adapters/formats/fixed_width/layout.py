@@ -1,10 +1,11 @@
 """The layout of a client's fixed-width files, as its mapping states it under [layout]."""
 
 import re
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Final, Literal, Self, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from adapters.charsets import Charset
 from adapters.formats.fixed_width.ebcdic import PAGES
 
 ROWS: Final = "rows"
@@ -124,8 +125,8 @@ class FixedWidthLayout(BaseModel):
     """The native message type. The default is the mapping's `message`."""
     record_bytes: int = Field(ge=1, le=32_768)
     """The length of each record, without its line end."""
-    encoding: Literal["cp932", "euc_jp", "utf-8", "cp930", "cp939", "cp037", "cp500", "cp1140"] = "cp932"
-    """The file's encoding. All but `cp932`, `euc_jp` and `utf-8` are EBCDIC."""
+    encoding: Charset | Literal["cp930", "cp939", "cp037", "cp500", "cp1140"] = "cp932"
+    """The file's encoding. `cp930`, `cp939`, `cp037`, `cp500` and `cp1140` are EBCDIC."""
     newline: Literal["", "\n", "\r\n"] | None = None
     """The line end in files that the node writes. The default is CR LF, and none in EBCDIC. The node reads
     files with and without line ends."""
@@ -198,7 +199,7 @@ class FixedWidthLayout(BaseModel):
     @property
     def is_ebcdic(self) -> bool:
         """Whether the files use an EBCDIC code page."""
-        return self.encoding not in ("cp932", "euc_jp", "utf-8")
+        return self.encoding not in get_args(Charset)
 
     @property
     def line_end(self) -> str:

@@ -14,13 +14,13 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
+from adapters.charsets import UTF_8, choose_codec, decode_text
 from adapters.formats.fixed_width.ebcdic import decode_field
 from adapters.formats.fixed_width.field_guessing import guess_records
 from adapters.formats.fixed_width.format import FixedWidthFormat
 from adapters.formats.fixed_width.layout import LINE, ROWS, SLOT, FixedWidthLayout, Role
 from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
 
-_ENCODINGS: Final = ("cp932", "utf-8", "euc_jp")
 _EBCDIC: Final = "cp930"
 _BYTES_MIN: Final = 20  # the shortest record that could hold a trade
 _ROLES: Final[tuple[Role, ...]] = ("header", "parent", "detail", "trailer")
@@ -105,7 +105,7 @@ class _Record:
     depending_on: dict[str, str] = field(default_factory=dict[str, str])
 
 
-def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
+def sketch(raw: bytes, described: FieldSpecification, charset: str) -> LayoutSketch | None:
     """Infer a draft layout and its columns from a sample; None if its records vary in length.
 
     Raises ValueError, with the reason, if the client's field list (`described`) contradicts itself.
@@ -113,10 +113,10 @@ def sketch(raw: bytes, described: FieldSpecification) -> LayoutSketch | None:
     records = _described(described)
     size = max((_end(record.fields) for record in records), default=0)
     lines, has_ends = _cut(raw, size)
-    if not lines or (not records and not _alike(lines)):
+    if not lines or (not records and not _alike(lines, charset)):
         return None
     size = max(size, *map(len, lines))
-    encoding = _encoding(raw)
+    encoding = _encoding(raw, charset)
     if not records:
         guessed = guess_records(lines, "cp037" if encoding == _EBCDIC else encoding)
         records = [_Record(role, guessed[role]) for role in _ROLES if role in guessed]
@@ -169,7 +169,7 @@ def places(layout: FixedWidthLayout) -> LayoutFields:
 
 def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
     """Split a sample into records; also return whether it uses line ends. Packed numbers can mimic those."""
-    ends = (b"\r\n", b"\n", b"\r", *((b"\r\x25", b"\x25", b"\x15") if _encoding(raw) == _EBCDIC else ()))
+    ends = (b"\r\n", b"\n", b"\r", *((b"\r\x25", b"\x25", b"\x15") if _encoding(raw, UTF_8) == _EBCDIC else ()))
     for end in (*ends, b"") if size else ():
         starts = range(0, len(raw), size + len(end))
         if len(raw) % (size + len(end)) == 0 and all(raw.startswith(end, at + size) for at in starts):
@@ -182,27 +182,19 @@ def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
     return lines, True
 
 
-def _alike(lines: Sequence[bytes]) -> bool:
+def _alike(lines: Sequence[bytes], charset: str) -> bool:
     """Return whether lines look like fixed-width records, allowing for trimmed trailing spaces."""
     lengths = [len(line) for line in lines]
-    is_text = any(_fits(b"\n".join(lines), encoding) for encoding in _ENCODINGS)
+    is_text = decode_text(b"".join(lines), charset, is_strict=False)[:4_096].rstrip("\x1a").isprintable()
     is_other = lines[0].lstrip()[:1] in (b"<", b"{", b"[") or max(lengths) < _BYTES_MIN
     return is_text and not is_other and lengths.count(max(lengths)) > len(lines) // 3
 
 
-def _encoding(raw: bytes) -> str:
-    """Guess the encoding. EBCDIC has other bytes for spaces and digits than all the others."""
+def _encoding(raw: bytes, charset: str) -> str:
+    """Return the layout's encoding. EBCDIC has other bytes for spaces and digits than all the others."""
     if sum(map(raw.count, " 0123456789".encode("cp037"))) > sum(map(raw.count, b" 0123456789")):
         return _EBCDIC
-    return next((each for each in _ENCODINGS if _fits(raw, each)), _ENCODINGS[0])
-
-
-def _fits(raw: bytes, encoding: str) -> bool:
-    try:
-        text = raw.decode(encoding)
-    except UnicodeDecodeError:
-        return False
-    return all(letter.isprintable() or letter in "\r\n\x1a" for letter in text[:4_096])
+    return charset if raw.isascii() or choose_codec(raw, charset) != UTF_8 else UTF_8
 
 
 def _described(rows: FieldSpecification) -> list[_Record]:

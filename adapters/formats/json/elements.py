@@ -20,12 +20,12 @@ _LITERALS: Final = {True: "true", False: "false", None: ""}
 _escape_name = lru_cache(maxsize=1024)(escape_name)
 
 
-def read_elements(raw: bytes, layout: JsonLayout) -> list[Element]:
+def read_elements(raw: bytes, _: JsonLayout, charset: str) -> list[Element]:
     """Return a nameless element for each document, or each entry of a bare list. Raises DocumentError."""
     try:
-        text = decode_text(raw, layout.encoding).rstrip("\0\x1a \t\r\n")
+        text = decode_text(raw, charset).rstrip("\0\x1a \t\r\n")
     except UndecodableError as error:
-        raise DocumentError(Rule.UNDECODABLE, f"{error}", error.line) from None
+        raise DocumentError(Rule.UNDECODABLE, error.text, error.line) from None
     if text.count(",") + text.count("[") + text.count("{") > VALUES_MAX:
         raise DocumentError(Rule.TOO_LARGE, TOO_MANY_VALUES)
     lines = iter(_list_object_lines(text))

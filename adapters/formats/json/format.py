@@ -27,10 +27,10 @@ _NAMES_MIN = 3  # keys in a standalone message; an object with fewer is a wrappe
 
 
 class JsonFormat:
-    """The codec of client-defined JSON documents of one layout."""
+    """The codec of client-defined JSON documents of one layout. charset: as in DelimitedFormat."""
 
-    def __init__(self, layout: JsonLayout) -> None:
-        self._layout = layout
+    def __init__(self, layout: JsonLayout, charset: str = "") -> None:
+        self._layout, self._charset = layout, charset or layout.encoding
         self.places = layout.places
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
@@ -43,9 +43,9 @@ class JsonFormat:
             text = f"The file has {len(raw):,} bytes, and the limit is {BYTES_MAX:,}: split it."
             return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, text),))
         try:
-            text = decode_text(raw, self._layout.encoding).rstrip("\0\x1a \t\r\n")
+            text = decode_text(raw, self._charset).rstrip("\0\x1a \t\r\n")
         except UndecodableError as error:
-            return DecodedDocument((self._layout.refused(Rule.UNDECODABLE, f"{error}", error.line),))
+            return DecodedDocument((self._layout.refused(Rule.UNDECODABLE, error.text, error.line),))
         if text.count(",") + text.count("[") + text.count("{") > VALUES_MAX:
             reason = f"The file has more than {VALUES_MAX:,} values; split it."
             return DecodedDocument((self._layout.refused(Rule.TOO_LARGE, reason),))

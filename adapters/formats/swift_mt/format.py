@@ -4,13 +4,13 @@ decode: a message as sent (I) or as received (O), files of several, with and wit
 encode: messages as sent, in character set X, with "$" between them
 """
 
-import codecs
 import re
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain, islice
 
+from adapters.charsets import decode_text
 from adapters.format import Fields, NativeMessage, NetworkReceipt, ReportStatus, Value
 from adapters.formats.swift_mt.continuation import write_messages
 from adapters.formats.swift_mt.envelope import MessageBlocks, parse_header, split_messages
@@ -62,11 +62,7 @@ class SwiftMtFormat:
 
 def _text(raw: bytes) -> str:
     """Decode a file and normalize line ends to LF. Invalid UTF-8 bytes become lone surrogates."""
-    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        text = raw.decode("utf-16", "replace")
-    else:
-        text = raw.removeprefix(codecs.BOM_UTF8).decode("utf-8", "surrogateescape")
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+    return decode_text(raw, is_strict=False).replace("\r\n", "\n").replace("\r", "\n")
 
 
 def _refused(rule: Rule, text: str) -> NativeMessage:

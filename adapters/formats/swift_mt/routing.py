@@ -4,11 +4,11 @@ This searches the text and not the parsed fields: a firm gets a message's bytes,
 that the parser skips as misplaced.
 """
 
-import codecs
 import re
 from collections.abc import Iterator
 from typing import Final
 
+from adapters.charsets import narrow_unicode
 from adapters.format import RoutableMessage
 from adapters.formats.swift_mt.envelope import split_messages
 
@@ -25,9 +25,7 @@ _ACCOUNT: Final = re.compile(r":97(?:[AD]::SAFE//|B::SAFE/[A-Z0-9]*/[A-Z0-9]{4}/
 
 def split_for_routing(raw: bytes) -> Iterator[RoutableMessage]:
     """Yield a file's messages in order. Their bytes are unchanged, except that UTF-16 becomes UTF-8."""
-    if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raw = raw.decode("utf-16", "replace").encode()
-    for text in _cut(raw.decode("latin-1")):
+    for text in _cut(narrow_unicode(raw).decode("latin-1")):
         related = [one.strip() for one in _RELATED.findall(text)]
         transactions = max(len(_TRANSACTION.findall(text)), len(_TEXT_BLOCK.findall(text)))
         # An acknowledged copy of an instruction has no related reference, but is named by its own.

@@ -1,12 +1,10 @@
 """Reads a client's own XML as a tree of elements, by their local names."""
 
-from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
 from lxml import etree
 
-from adapters.charsets import UndecodableError, decode_text
 from adapters.document_layout import DEPTH_MAX
 from adapters.document_tree import BYTES_MAX, TOO_DEEP, TOO_MANY_VALUES, VALUES_MAX, DocumentError, Element
 from adapters.formats.xml.layout import XmlLayout
@@ -18,16 +16,11 @@ _SCHEMA_HINTS: Final = {_INSTANCE + one for one in ("nil", "schemaLocation", "no
 _WRAPPER: Final = "Messages"  # the root that `parse_xml` gives a file of several documents
 
 
-def read_elements(raw: bytes, layout: XmlLayout) -> list[Element]:
+def read_elements(raw: bytes, _: XmlLayout, charset: str) -> list[Element]:
     """Return a nameless element that holds the root of each document. Raises DocumentError."""
     if raw.count(b"=") > VALUES_MAX:
         raise DocumentError(Rule.TOO_LARGE, TOO_MANY_VALUES)
-    root = parse_xml(raw, BYTES_MAX, tags_max=VALUES_MAX)
-    if isinstance(root, Problem) and root.rule is Rule.UNDECODABLE:
-        with suppress(UndecodableError):  # then the parser's problem stands
-            root = parse_xml(
-                decode_text(raw, layout.encoding).encode("utf-8-sig"), BYTES_MAX, tags_max=VALUES_MAX
-            )
+    root = parse_xml(raw, BYTES_MAX, tags_max=VALUES_MAX, charset=charset)
     if isinstance(root, Problem):
         raise DocumentError(root.rule, root.text, root.line)
     top = _build_element(root, 1)

@@ -10,7 +10,6 @@ from itertools import islice
 
 from lxml import etree
 
-from adapters.charsets import UndecodableError, decode_text
 from adapters.document_layout import DEPTH_MAX, MESSAGES_MAX, TOO_MANY, WHOLE_FILE, DecodedDocument
 from adapters.format import NativeMessage
 from adapters.formats.xml.layout import XmlLayout
@@ -19,12 +18,14 @@ from adapters.formats.xml.write import build_document
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, Rule
 
+_DECLARED = {"utf-8": "UTF-8", "cp932": "Shift_JIS", "euc_jp": "EUC-JP", "iso2022_jp": "ISO-2022-JP"}
+
 
 class XmlFormat:
     """The codec of client-defined XML documents of one layout."""
 
-    def __init__(self, layout: XmlLayout) -> None:
-        self._layout = layout
+    def __init__(self, layout: XmlLayout, charset: str = "") -> None:
+        self._layout, self._charset = layout, charset or layout.encoding
         self.places = layout.places
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
@@ -33,7 +34,7 @@ class XmlFormat:
 
     def decode_document(self, raw: bytes) -> DecodedDocument:
         """Decode a file's messages and their envelopes."""
-        root = self._parsed(raw)
+        root = parse_xml(raw, charset=self._charset)
         if isinstance(root, Problem):
             return DecodedDocument((self._layout.refused(root.rule, root.text, root.line),))
         reader = XmlReader(self._layout)
@@ -52,19 +53,9 @@ class XmlFormat:
         """Encode messages as one XML document in the character set of the layout."""
         root = build_document(messages, self._layout)
         etree.indent(root)
-        declared = {"cp932": "Shift_JIS", "euc_jp": "EUC-JP"}.get(self._layout.encoding, "UTF-8")
+        declared = _DECLARED.get(self._layout.encoding, self._layout.encoding)
         text = f'<?xml version="1.0" encoding="{declared}"?>\n{etree.tostring(root, encoding="unicode")}\n'
         return text.encode(self._layout.encoding, "xmlcharrefreplace")
-
-    def _parsed(self, raw: bytes) -> etree._Element | Problem:
-        """Parse a file to its root. If the declared encoding is wrong, detect it from the bytes."""
-        found = parse_xml(raw)
-        if isinstance(found, Problem) and found.rule is Rule.UNDECODABLE:
-            try:
-                return parse_xml(decode_text(raw, self._layout.encoding).encode("utf-8-sig"))
-            except UndecodableError:
-                return found
-        return found
 
 
 def _decoded(found: XmlMessage) -> NativeMessage:

@@ -14,6 +14,7 @@ from typing import Annotated, Any, Literal, LiteralString
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from pydantic import Field, model_validator
 
+from adapters.charsets import find_usual_charset
 from canonical.base import Canonical
 from canonical.calendar import Calendar
 from canonical.encoding import canonical_bytes
@@ -247,6 +248,11 @@ class Network(Canonical):
     def by_lei(self) -> dict[str, Institution]:
         """Institutions by LEI."""
         return {institution.lei: institution for institution in self.institutions}
+
+    def find_charset(self, lei: str = "") -> str:
+        """Return the usual character set of a firm's files; by the time zone for one without a BIC."""
+        firm = self.by_lei.get(lei)
+        return find_usual_charset(firm.bic if firm else None, self.time_zone)
 
     @cached_property
     def by_isin(self) -> dict[str, Security]:

@@ -7,7 +7,7 @@ import datetime
 import os
 import re
 from pathlib import Path
-from typing import Annotated, Any, Literal, TypeVar
+from typing import Annotated, Any, Literal, TypeVar, get_args
 
 from pydantic import (
     AfterValidator,
@@ -20,6 +20,7 @@ from pydantic import (
 )
 
 from adapters.catalog import FORMATS, LINKS
+from adapters.charsets import Charset
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 from adapters.format import FormatSettings
@@ -36,7 +37,7 @@ from node.consortium.setup.dialect_settings import DialectSettings
 from node.consortium.setup.monitoring_settings import AlarmSettings, MetricsSettings, TelemetrySettings
 from node.consortium.setup.page_settings import CLOSED, PageSettings, Port
 from node.consortium.setup.profiles import SettlementProfile
-from node.consortium.setup.reading_settings import ReadingSettings
+from node.consortium.setup.reading_settings import NoticeType, ReadingSettings
 from node.consortium.setup.relative_paths import anchor_mappings, anchor_paths
 from node.consortium.setup.security_list import SecurityList
 from node.consortium.setup.standby_settings import StandbySettings
@@ -145,7 +146,8 @@ class ClientSettings(SettingsModel):
     the mapping for each native message type that it may send. copies: the mapping for each kind of
     counterparty message that it gets a copy of. The canonical format needs neither. staff: like copies, for
     what its institution's users send on the page. format, link: from adapters/catalog.py, with their
-    settings. xsd_folder: as in `format`, for formats that have it.
+    settings. xsd_folder: as in `format`, for formats that have it. charset: of its CSV, JSON or XML files
+    that are not Unicode; by default the one in which it is answered, or else that of its firm's country.
 
     drop_copy: it is a third party, such as a custodian, that gets these copies: at once if true, or once both
     sides agree if "agreed". It sends nothing, except a trust bank's affirmations under [reads]. funds: the
@@ -184,6 +186,7 @@ class ClientSettings(SettingsModel):
     reading: Annotated[ReadingSettings, Field(exclude_if=lambda one: one == ReadingSettings())] = (
         ReadingSettings()
     )
+    charset: Annotated[Charset | None, Field(exclude_if=lambda one: one is None)] = None
     xsd_folder: Path | None = None
     missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
     unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] = 86_400.0
@@ -274,6 +277,20 @@ class ClientSettings(SettingsModel):
     def _can_send_statements(self) -> "ClientSettings":
         if self.statements_only and not (self.instructions and self.format.reads_postings):
             raise ValueError("statements_only: this needs a custodian that gets its instructions in SWIFT MT")
+        return self
+
+    @model_validator(mode="after")
+    def _records_no_changes(self) -> "ClientSettings":
+        for one in set(self.reading.informs).difference(get_args(NoticeType)):
+            if self.format.resolve_message_type(one, self.reads) in self.reads:
+                raise ValueError(f"reading.informs: {one} may correct or cancel a trade: remove it")
+        return self
+
+    @model_validator(mode="after")
+    def _can_declare_charset(self) -> "ClientSettings":
+        if self.charset and not self.format.takes_charset:
+            text = "takes it from its messages, its mapping's layout or its session: remove this setting"
+            raise ValueError(f'charset: format "{self.format.kind}" {text}')
         return self
 
     @model_validator(mode="after")

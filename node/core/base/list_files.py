@@ -1,23 +1,27 @@
-"""Reading tables that users save as CSV files or Excel workbooks, in any encoding and delimiter.
+"""Reading tables that users save as CSV files or Excel workbooks, with any delimiter.
 
-Empty rows, and titles above the column names, are skipped.
+Empty rows, titles, totals and footnotes are skipped.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from difflib import get_close_matches
 from pathlib import Path
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from adapters.charsets import UTF_8
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 from adapters.format import NativeMessage
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, plain_name
 from adapters.formats.delimited.format import DelimitedFormat
-from adapters.formats.delimited.grid import read_grids, read_sheet
+from adapters.formats.delimited.grid import read_grids, read_sheet, to_unicode
 from adapters.formats.delimited.layout import ROWS, DelimitedLayout, DelimitedLimits
+from adapters.formats.delimited.non_trade_rows import has_only_numbers
 from adapters.formats.delimited.recogniser import (
     IGNORED,
     ColumnChoiceError,
@@ -28,15 +32,18 @@ from adapters.formats.delimited.recogniser import (
     locate_choices,
     recognise_columns,
 )
+from adapters.formats.delimited.row_labels import is_total, may_be_total
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.workbook import is_workbook, open_workbook
 from adapters.layout import SampleColumn
+from adapters.mapping.human_input import is_damaged_code
 from adapters.toml_text import parse_toml
-from canonical.problems import Problem, Rule
+from canonical.problems import Problem, Rule, shortened
 
 LIST_SUFFIXES: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
 """File name suffixes of CSV files and workbooks."""
 FAULTS_MAX: Final = 50
+_FOOTNOTE: Final = re.compile(r"(?i)[*†※(（].*|(?:notes?|source|注)\b.*|.*:(?: .*)?|end of \w+|以上")
 
 
 def is_list_file(path: Path) -> bool:
@@ -62,12 +69,14 @@ class ListColumns(NamedTuple):
     columns: each named one with its field: IGNORED if it is not read, and empty if it is undecided.
     chosen: the places that the user has assigned. rivals: those that differ. titles: the sheet's name, the
     rows above the header, and those with a single cell.
+    remarks: the rows below the header that are no entries, by line.
     """
 
     columns: Sequence[tuple[SampleColumn, str]] = ()
     chosen: frozenset[str] = frozenset()
     rivals: Sequence[RivalColumns] = ()
     titles: Sequence[Sequence[str]] = ()
+    remarks: Mapping[int, str] = MappingProxyType({})
 
 
 def describe_column_option(prefix: str = "") -> str:
@@ -85,7 +94,9 @@ def read_list_rows(
     percentages: Sequence[str] = (),
     *,
     skipped: Callable[[list[str]], None] | None = None,
+    notify: Callable[[str], None] = lambda _: None,
     raw: bytes | None = None,
+    charset: str = UTF_8,
     choices: Sequence[tuple[str, str]] = (),
     remedy: str = "",
 ) -> list[ListRow]:
@@ -94,9 +105,10 @@ def read_list_rows(
     fields, choices: see `recognise_list`. A field that is only a name is found under that heading.
     percentages: the columns in which a workbook's 0.008, formatted as a percentage, is read as "0.8%".
     skipped: is given the names of unknown columns, which are then no error unless they look misspelt.
-    raw: the content of an upload; `path` then only names it. remedy: how to assign an unknown column.
+    raw, charset: see `read_list_file`. remedy: how to assign an unknown column.
+    notify: is told of each total, footnote and title between the rows.
     """
-    raw = read_list_file(path, refused) if raw is None else raw
+    raw = read_list_file(path, refused, charset, raw)
     if not isinstance(fields, Mapping):
         fields = {name: ColumnField(normalize_name(name)) for name in fields}
     columns = [name for name in fields if name != IGNORED]
@@ -109,7 +121,9 @@ def read_list_rows(
     assigned = {column.name: field for column, field in recognised.columns}
     headings = _name_headings(columns, assigned)
     layout = _build_layout(headings, assigned, needed)
-    found = _decode(raw, layout, columns, skipped)
+    found = [one for one in _decode(raw, layout, columns, skipped) if one.line not in recognised.remarks]
+    for line, text in recognised.remarks.items():
+        notify(f'{path}: line {line} is no entry, and is left out: "{shortened(text)}"')
     if problems := [problem for one in found for problem in one.problems]:
         lines = [f"{path}: {_place(one)}{one.text}" for one in problems[:FAULTS_MAX]]
         if any(one.line is not None and one.field not in headings for one in problems):
@@ -146,7 +160,15 @@ def recognise_list(
         for row in rows[:HEADER_ROWS_MAX]
     ]
     first = scores.index(max(scores)) if rows else 0
-    header, *body = rows[first:] or [[]]
+    header, *below = rows[first:] or [[]]
+    remarks = {
+        row.line: " ".join(filter(None, cells))
+        for row, cells, is_remark in zip(grid.rows[first + 1 :], below, _mark_remarks(below), strict=True)
+        if is_remark
+    }
+    body = [
+        cells for row, cells in zip(grid.rows[first + 1 :], below, strict=True) if row.line not in remarks
+    ]
     columns = [
         one
         for at, one in enumerate(build_columns(header, body))
@@ -165,8 +187,51 @@ def recognise_list(
             places |= {one.column.place: "", one.other.place: ""}
         elif not any((other and not cell) or one.differ(cell, other) for cell, other in pairs):
             places[one.other.place] = IGNORED
-    titles = [[grid.sheet or ""], *rows[:first], *(row for row in body if sum(map(bool, row)) == 1)]
-    return ListColumns([(one, places[one.place]) for one in columns], frozenset(chosen), rivals, titles)
+    titles = [[grid.sheet or ""], *rows[:first], *(row for row in below if sum(map(bool, row)) == 1)]
+    return ListColumns(
+        [(one, places[one.place]) for one in columns], frozenset(chosen), rivals, titles, remarks
+    )
+
+
+def _mark_remarks(rows: Sequence[Sequence[str]]) -> list[bool]:
+    """Tell for each row below the header whether it is a total, a footnote or a section's title.
+
+    A lone cell may also be an entry that has only its code, if it looks like those of the full rows.
+    """
+    full = [row for row in rows if sum(map(bool, row)) > 1 and not _is_total(row)]
+    usual = [
+        set[str]().union(*map(_describe_shape, filter(None, column))) for column in zip(*full, strict=True)
+    ]
+
+    def is_remark(row: Sequence[str]) -> bool:
+        [(at, text), *others] = [(at, text) for at, text in enumerate(row) if text]
+        if _is_total(row) or others:
+            return _is_total(row)
+        return bool(_FOOTNOTE.fullmatch(text) or (usual and usual[at] and _describe_shape(text) - usual[at]))
+
+    return [any(row) and is_remark(row) for row in rows]
+
+
+def _is_total(row: Sequence[str]) -> bool:
+    """A fund may be called "Total Return", so such a label counts only with a figure."""
+    label, *others = [text for text in row if text] or [""]
+    is_label = is_total(label.rstrip(":：")) or (may_be_total(label) and bool(re.search(r"[:：]| \d", label)))
+    return is_label and (not others or has_only_numbers(others) or not others[1:])
+
+
+def _describe_shape(text: str) -> set[str]:
+    traits = {"spaced": " " in text, "small": text != text.upper(), "plain": not re.search(r"\d", text)}
+    return {"any", *(name for name, is_present in traits.items() if is_present)}
+
+
+def check_accounts(path: Path, row: ListRow, names: Iterable[str]) -> list[str]:
+    """Return an error for each of a row's accounts that a spreadsheet has damaged."""
+    remedy = "format the column as text, and type the account again"
+    return [
+        f'{path}: line {row.line}, {name}: "{text}" is what a spreadsheet makes of an account: {remedy}'
+        for name in names
+        if is_damaged_code(text := row.cells[name])
+    ]
 
 
 def _name_headings(columns: Sequence[str], assigned: Mapping[str, str]) -> dict[str, str]:
@@ -204,12 +269,19 @@ def _decode(
     return found
 
 
-def read_list_file(path: Path, refused: type[YakujoError]) -> bytes:
-    """Return a file's content. Raises `refused`."""
+def read_list_file(
+    path: Path, refused: type[YakujoError], charset: str = UTF_8, raw: bytes | None = None
+) -> bytes:
+    """Return a list as a workbook or in Unicode. Raises `refused`.
+
+    charset: of a file that is neither. raw: the content of an upload; `path` then only names it.
+    """
     try:
-        return path.read_bytes()
+        return to_unicode(path.read_bytes() if raw is None else raw, charset)
     except OSError as error:
         raise refused(describe_read_error(path, error)) from error
+    except FileRejectedError as error:
+        raise refused(f"{path}: {error.problems[0].text}") from error
 
 
 def _is_misspelt(name: str, columns: Sequence[str]) -> bool:

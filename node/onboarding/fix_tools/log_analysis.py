@@ -143,7 +143,9 @@ def find_log_problems(path: Path, client: ClientSettings, role: Role, state: Net
     placeholder = Client(client.model_copy(update={"institution": _SOMEBODY[role]}), known.now, None)
     known.cross_reference = state.cross_reference  # a listing may supply the currency
     refused = TrialParser(placeholder, known, master_data=False).refused(business[:READ_MAX])
-    return [f"line {one.line}, {one.type}, {one.field}: {one.text}" for one in refused]
+    return [
+        f"line {one.line}, {one.type}, {one.field}: {one.text}" for one in refused if one.type in client.reads
+    ]
 
 
 def list_sent_messages(path: Path, client: ClientSettings) -> tuple[LogParties, list[RecordedHeader]]:

@@ -14,6 +14,7 @@ from io import BytesIO
 from itertools import pairwise
 from pathlib import Path
 
+from adapters.charsets import UTF_8, choose_codec, decode_text, is_wide
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 from adapters.fix_checksum import checksum
@@ -26,7 +27,7 @@ _FIELD = re.compile(rb"\s*\d{1,9}=")
 _BROKEN = re.compile(rb"\r?\n")  # a break inserted into a long line
 _WRAPPED = re.compile(rb"[ \t]*\r?\n[ \t>]*|\r")  # the same, with e-mail quoting
 _CHARSETS = {b"Shift_JIS": "cp932", b"EUC-JP": "euc_jp", b"ISO-2022-JP": "iso2022_jp"}
-_GZIP, _UTF_16 = b"\x1f\x8b", {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
+_GZIP = b"\x1f\x8b"
 
 
 class LogFileError(YakujoError):
@@ -91,10 +92,9 @@ def _plain(data: bytes, path: Path) -> bytes:
                 data = packed.read(BYTES_MAX)
         except (OSError, EOFError, zlib.error) as error:
             raise LogFileError(f"{path} cannot be unpacked: {error}") from error
-    codec = _UTF_16.get(data[:2]) or ("utf-16-le" if b"8\0=\0F\0I\0X\0" in data else "")
-    if not codec:
+    if not is_wide(choose_codec(data, UTF_8)):
         return data
-    pieces = re.split(r"(?=8=FIX)", data.decode(codec, "replace"))
+    pieces = re.split(r"(?=8=FIX)", decode_text(data, is_strict=False))
     return b"".join(_encoded(piece) for piece in pieces)
 
 

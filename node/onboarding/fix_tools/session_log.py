@@ -12,6 +12,7 @@ from enum import StrEnum
 from itertools import islice
 from typing import NamedTuple
 
+from adapters.charsets import UTF_8, find_codec
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.output_model import OutputModel
 from node.core.store import delivery_table, raw_table
@@ -121,7 +122,7 @@ def _logged(client: FixClient, row: _StoredMessage, number: int | None) -> Logge
         id=row.id,
         number=int(sequence_text) if number is None and sequence_text.isdecimal() else number,
         message=message,
-        raw=to_printable(raw),
+        raw=to_printable(raw, find_codec(client.settings.whole_format.written_charset({})) or UTF_8),
     )
 
 

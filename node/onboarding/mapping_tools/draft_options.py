@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from adapters.charsets import UTF_8
 from adapters.errors import YakujoError
 
 
@@ -12,12 +13,14 @@ class DraftOptions:
 
     columns: assigned pairs of field and heading. counterparty: the LEI for a sample that names none.
     answers: to the questions about a table, by name. is_blotter: its rows are compared, and never sent.
+    charset: of a sample that is not Unicode.
     """
 
     columns: Sequence[tuple[str, str]] = ()
     counterparty: str = ""
     answers: Sequence[tuple[str, str]] = ()
     is_blotter: bool = False
+    charset: str = UTF_8
 
 
 class SampleError(YakujoError):

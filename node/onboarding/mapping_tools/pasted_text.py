@@ -1,9 +1,9 @@
 """Restore FIX and MT messages from the forms in which people paste them. A link never does this."""
 
-import codecs
 import re
 from typing import Final, NamedTuple
 
+from adapters.charsets import narrow_unicode
 from adapters.errors import YakujoError
 from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE
 from node.onboarding.fix_tools.recorded_log import parse_fix_log, reframe
@@ -44,9 +44,7 @@ class RestoredText(NamedTuple):
 
 def restore_pasted(pasted: bytes) -> RestoredText:
     """Restore a log, FIX in printable form or an MT's text block; leave all else. Raises YakujoError."""
-    text = pasted.removeprefix(codecs.BOM_UTF8)
-    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        text = text.decode("utf-16", "replace").encode()
+    text = narrow_unicode(pasted)
     if MT.mark.search(text[:_HEAD_BYTES]):
         return RestoredText(_dedent_mt(text))
     if _TEXT_BLOCK.search(text[:_HEAD_BYTES]):

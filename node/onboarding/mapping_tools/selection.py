@@ -4,6 +4,7 @@ import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import chain
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -23,7 +24,7 @@ from node.onboarding.mapping_tools.message_types import (
     split_log,
 )
 from node.onboarding.mapping_tools.stated_table import read_stated_table
-from node.pipeline.clients.settings_files import find_fallback_folder
+from node.pipeline.clients.settings_files import find_declared_charset, find_fallback_folder
 
 
 class NoMappingError(YakujoError):
@@ -34,7 +35,7 @@ class NoMappingError(YakujoError):
 class LoadedMapping:
     """A mapping with the codec for its message. name: "fix44/AS", or a file path.
 
-    settings: the format's settings, which a mapping does not fully determine. reading: the client's.
+    settings: the format's settings, which a mapping does not fully determine. reading, charset: the client's.
     """
 
     name: str
@@ -42,11 +43,12 @@ class LoadedMapping:
     settings: FormatSettings
     codec: Format
     reading: ReadingSettings = field(default_factory=ReadingSettings)
+    charset: str = ""
 
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Decode `raw` into native messages. A table's are trades that are already read."""
         if self.mapping.table is not None:
-            return read_stated_table(raw, self.mapping)
+            return read_stated_table(raw, self.mapping, self.charset)
         return self.codec.decode(raw)
 
     def reads(self, message: str) -> bool:
@@ -95,10 +97,12 @@ def pair_with_codecs(name: str, mapping: MappingFile) -> Iterator[LoadedMapping]
             continue
 
 
-def build_mapping_codec(mapping: MappingFile, settings: FormatSettings, name: str) -> Format:
+def build_mapping_codec(
+    mapping: MappingFile, settings: FormatSettings, name: str, charset: str = ""
+) -> Format:
     """Build the codec for a mapping's message and layout. Raises MappingError."""
     try:
-        return settings.codec(mapping.message, mapping.layout)
+        return settings.build_reader(mapping.message, mapping.layout, charset)
     except (YakujoError, ValueError) as error:
         raise MappingError(f"{name}: layout: {error}") from error
 
@@ -126,13 +130,18 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
         raise NoMappingError(f"{given}: its format is the canonical layout and needs no mapping")
     own = Path(client.mappings)
     dialect = own if own.is_absolute() else shared_folder("mappings") / own
+
+    def load(name: str) -> MappingFile:
+        return load_mapping(dialect / f"{name}.toml", shared_folder("mappings"), find_fallback_folder(client))
+
     found = {}
     for native, name in client.reads.items():
-        mapping = load_mapping(
-            dialect / f"{name}.toml", shared_folder("mappings"), find_fallback_folder(client)
-        )
-        codec = build_mapping_codec(mapping, settings, name)
-        found[native] = LoadedMapping(f"{client.mappings}/{name}", mapping, settings, codec, client.reading)
+        mapping = load(name)
+        answers = (load(one) for one in mapping.answer if (dialect / f"{one}.toml").exists())
+        charset = find_declared_charset(client, chain((mapping,), answers)) if settings.takes_charset else ""
+        codec = build_mapping_codec(mapping, settings, name, charset)
+        shown = f"{client.mappings}/{name}"
+        found[native] = LoadedMapping(shown, mapping, settings, codec, client.reading, charset)
     if not found:
         raise NoMappingError(
             f"{given}: this client sends nothing: it has no [reads]. Name another client, or give --mapping"

@@ -1,5 +1,6 @@
 """Read a file with a [table] mapping as a client's link does, but without a node."""
 
+from dataclasses import replace
 from datetime import UTC
 
 from adapters.clock import current_time
@@ -13,9 +14,10 @@ from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.stated_master_data import StatedMasterData
 
 
-def read_stated_table(raw: bytes, mapping: MappingFile) -> tuple[NativeMessage, ...]:
+def read_stated_table(raw: bytes, mapping: MappingFile, charset: str = "") -> tuple[NativeMessage, ...]:
     """Return a file's trades and rejections, with its own codes as master data."""
     source = TableSource.of(mapping)
+    source = replace(source, charset=charset or source.charset)
     table = read_table(raw, StatedMasterData(source.rule), LINK_ROWS_MAX, source)
     if isinstance(table, tuple):
         return TableClient.split_file([build_finding_problem(one) for one in table], mapping.message)

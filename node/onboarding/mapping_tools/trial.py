@@ -12,7 +12,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator
 
 from adapters.format import NativeMessage
-from adapters.mapping.free_text import decode_raw_text
+from adapters.mapping.free_text import replace_undecoded
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -66,7 +66,7 @@ _FIGURE = re.compile(
 )
 
 Reader = Callable[[LoadedMapping, Sequence[NativeMessage]], MappingResult]
-_Decoded = Annotated[str, BeforeValidator(decode_raw_text)]  # JSON cannot hold undecoded bytes
+_Decoded = Annotated[str, BeforeValidator(replace_undecoded)]  # JSON cannot hold undecoded bytes
 
 
 class MappingTrialField(OutputModel):
@@ -138,7 +138,10 @@ def try_mappings(
     for parts in group_parts(decoded, mappings):
         head = parts[0]
         own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
-        if own is None or (head.problems and not head.fields):
+        if own is None and head.message in one.reading.informs:
+            recorded = {"rejected": False, "silent": True, "fields": ()}
+            messages.append(_unread(head, mappings).model_copy(update=recorded))
+        elif own is None or (head.problems and not head.fields):
             messages.append(_unread(head, mappings))
         else:
             messages.append(_tried(own, sum_tax_lots(own.mapping, parts), directory, read))
@@ -243,7 +246,8 @@ def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> Ma
         text = (
             f"no mapping reads this message; there are some for {', '.join(mappings)}."
             " Such messages will be rejected in live use, even if you remove them from the sample."
-            " The firm must stop sending them, or its client needs a mapping for them under [reads]"
+            " The firm must stop sending them, or its client needs a mapping for them under [reads],"
+            " or their type under `informs`"
         )
         problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
     return MappingTrialMessage(

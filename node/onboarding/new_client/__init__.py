@@ -32,6 +32,7 @@ Clients with their own tables or documents:
 Active clients:
     redraft, redraft_keys       a new draft, and the check that it names each trade as before
     old_mappings                migrates or reports the mappings that earlier releases drafted
+    stored_charsets             writes down a character set that an earlier release has detected
 
 Without a node:
     new_mapping, stated_draft   `yakujo map new`, and its [table] mapping

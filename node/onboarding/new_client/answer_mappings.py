@@ -14,12 +14,13 @@ from typing import Any
 
 import tomli_w
 
-from adapters.formats.delimited.grid import detect_encoding
+from adapters.charsets import choose_codec, decode_text
 from canonical.message import Role
 from node.consortium.setup.package_data import shared_folder
 from node.onboarding.mapping_tools.selection import list_shipped_mappings
 
 _JAPANESE = re.compile("[\u3040-\u30ff\u4e00-\u9fff\uff66-\uff9f]")
+_WITH_KANJI = ("utf-8", "cp932", "euc_jp", "iso2022_jp")
 _WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 _AS_TEXT = re.compile(r'=""?[0-9]')
 # Only a day after the 12th proves the order. An ISO date cannot be misread, so it stays otherwise.
@@ -52,7 +53,7 @@ _CODES = {  # other canonical codes are English words already
 
 
 def draft_answer_mappings(
-    form: str, names: Sequence[str], layout: Mapping[str, Any], sample: bytes, role: Role
+    form: str, names: Sequence[str], layout: Mapping[str, Any], sample: bytes, role: Role, charset: str
 ) -> dict[str, str]:
     """Return shipped mappings' texts by file name, adapted to a sample. layout: the one that reads it."""
     own, is_english = (
@@ -60,9 +61,11 @@ def draft_answer_mappings(
         False,
     )
     if is_table := "columns" in layout:  # the other layouts' answers have no Japanese headings
-        learned, is_english = _read_table(sample, layout)
+        learned, is_english = _read_table(sample, layout, charset)
         own |= learned
-    found, dates = dict[str, str](), _choose_date_converter(sample) if is_english else ""
+    elif own.get("encoding") == charset and charset not in _WITH_KANJI:
+        del own["encoding"]
+    found, dates = dict[str, str](), _choose_date_converter(sample, charset) if is_english else ""
     for name in names:
         shipped = tomllib.loads(
             (shared_folder("mappings") / form / f"{name}.toml").read_text(encoding="utf-8")
@@ -87,26 +90,25 @@ def name_answer_mappings(form: str) -> dict[str, tuple[str, ...]]:
     return {"answer": shipped.answer} | ({"refusal": shipped.refusal} if shipped.refusal else {})
 
 
-def _read_table(sample: bytes, layout: Mapping[str, Any]) -> tuple[dict[str, Any], bool]:
+def _read_table(sample: bytes, layout: Mapping[str, Any], charset: str) -> tuple[dict[str, Any], bool]:
     """Return the settings of a layout that writes as a table is written, and whether to answer in English."""
     headings = "".join(layout["columns"])
     if sample.startswith(_WORKBOOKS):
         is_english = not _JAPANESE.search(headings)
         return {"encoding": "utf-8-sig" if is_english else "cp932"}, is_english  # as its Excel opens them
-    encoding, text = detect_encoding(sample)
+    encoding, text = choose_codec(sample, charset), decode_text(sample, charset, is_strict=False)
     if encoding.startswith("utf"):
         encoding = "utf-8-sig" if sample.startswith(codecs.BOM_UTF8) else "utf-8"
     own = {"encoding": encoding, "newline": "\n" if "\n" in text and "\r" not in text else "\r\n"}
     if not _AS_TEXT.search(text):
         own["spreadsheet"] = "formulas"  # its program would not know ="0012"
-    # The layout's headings were decoded as Japanese, which makes kanji of umlauts.
-    is_foreign = encoding in ("cp1252", "gb18030")
+    is_foreign = encoding.removesuffix("-sig") not in _WITH_KANJI  # Chinese has many of the same characters
     return own, is_foreign or not _JAPANESE.search(headings if layout.get("header", True) else text)
 
 
-def _choose_date_converter(sample: bytes) -> str:
-    is_dotted = not sample.startswith(_WORKBOOKS) and _DOTTED_DATE.search(detect_encoding(sample)[1])
-    return "date_dotted" if is_dotted else "date_iso"
+def _choose_date_converter(sample: bytes, charset: str) -> str:
+    text = "" if sample.startswith(_WORKBOOKS) else decode_text(sample, charset, is_strict=False)
+    return "date_dotted" if _DOTTED_DATE.search(text) else "date_iso"
 
 
 def _adapt_copy(

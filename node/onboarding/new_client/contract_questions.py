@@ -74,6 +74,9 @@ _CODE_WITH_AFFIX: Final = (
     re.compile(r"(?P<code>\S+)(?P<affix>[-:/_.]\w+)"),
     re.compile(r"(?P<affix>\w+[-:/_.])(?P<code>\S+)"),
 )
+_CHARGE: Final = re.compile(
+    r"(?i)fee|charge|levy|duty|tax|cost|expense|stamp|gebühr|gebuehr|spesen|frais|courtage|費|料|税"
+)
 _COUNTER_WORDS: Final = ("revision", "version", "count", "sequence")
 _VERSION_NAME: Final = re.compile(r"\b(?:version|ver|vers|revision|rev)\b|版数|バージョン")
 _ACTION_WORDS: Final = (
@@ -106,8 +109,8 @@ def list_contract_questions(file: LinkFile, given: Mapping[str, str]) -> Iterato
     if coded and worded:  # such as "Type: TR001" beside "Status: NEW"
         yield _ask_for_column(file, ACTION, [*worded, *coded])
     for column in unread if "key" not in given else ():
-        if _may_be_row_key(file, column):
-            yield _ask_for_field(file, column, "allocation_id", IGNORED)
+        if (is_of_row := _may_be_row_key(file, column)) or _may_be_block_key(file, column):
+            yield _ask_for_field(file, column, "allocation_id" if is_of_row else "reference", IGNORED)
     for column in free:
         if fields := _list_rival_fields(file, column):
             yield _ask_for_field(file, column, *fields)
@@ -248,6 +251,20 @@ def _may_be_row_key(file: LinkFile, column: TableColumn) -> bool:
     return is_number and splits_blocks(file, column.index) and not splits_blocks(file, block)
 
 
+def _may_be_block_key(file: LinkFile, column: TableColumn) -> bool:
+    """Tell whether a second trade number joins rows that have the same terms, and each its own first one."""
+    layout, own = file.layout, file.layout.column(REFERENCE)
+    if own is None or ALLOCATION_ID in layout.columns or not splits_blocks(file, own):
+        return False
+    if find_meaning(column.name) != REFERENCE and "block" not in expand_words(column.name):
+        return False
+    places = [at for at, one in layout.meanings.items() if one in (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE)]
+    rows = [row for row in layout.table.trade_rows if row.cells[column.index].text]
+    numbers = {row.cells[column.index].text for row in rows}
+    trades = {tuple(row.cells[at].text for at in (column.index, *places)) for row in rows}
+    return len(trades) == len(numbers) < len(rows)
+
+
 def splits_blocks(file: LinkFile, index: int) -> bool:
     """Tell whether a column differs in every row, even between funds whose trades have the same terms."""
     layout, funds = file.layout, defaultdict[tuple[str, ...], set[str]](set)
@@ -301,6 +318,7 @@ def suggest_fields(file: LinkFile) -> dict[str, str]:
     taken = {
         name_field(layout.meanings[one.index]) for one in read if layout.meanings[one.index] not in REPEATABLE
     }
+    taken.discard("")
     # The price's own currency goes first, because it may be pence.
     if any(
         _all(one, FITS[CURRENCY]) and "price" in expand_words(file.headings[one.index]) for one in undecided
@@ -323,15 +341,18 @@ def suggest_fields(file: LinkFile) -> dict[str, str]:
             *_iter_optional(file, column),
         )
         found[file.headings[column.index]] = field = next(
-            (one for one in likely if one and one not in taken), IGNORED
+            (one for one in likely if one is not None and one not in taken), IGNORED
         )
-        taken |= set() if FIELDS.get(field) in REPEATABLE else {field}
+        taken |= set() if FIELDS.get(field) in REPEATABLE else {field} - {""}
         missing.discard(field)
     return found
 
 
 def _iter_optional(file: LinkFile, column: TableColumn) -> Iterator[str]:
-    """Yield the further fields that a column's values allow, the likeliest first."""
+    """Yield the further fields that a column's values allow, the likeliest first.
+
+    Figures that neither their heading nor a sum explains get an empty one: they may be a charge, or a rate.
+    """
     known, is_of_file = file.layout.known, file.headings[column.index].startswith("/")
     if _all(column, FITS[CURRENCY]):
         yield CURRENCY
@@ -348,7 +369,7 @@ def _iter_optional(file: LinkFile, column: TableColumn) -> Iterator[str]:
     has_figures = any(map(looks_numeric, column.values)) or is_numeric(find_meaning(column.name))
     if has_figures and _all(column, _is_figure) and not is_number:
         yield from ["commission"] * bool(re.search("(?i)comm|手数料", column.name))
-        yield "other_fee"
+        yield "other_fee" if _CHARGE.search(" ".join((*expand_words(column.name), column.name))) else ""
     if _all(column, lambda text: is_date(text) and ":" not in text):
         yield "settlement_date"
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from adapters.catalog import FORMATS, LAYOUTS
 from canonical.message import Role
+from canonical.problems import Rule
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.package_data import shared_folder
 from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE, describe_logged_resets
@@ -91,7 +92,8 @@ def draft_fix_client(
     draft = NewClient(settings, mappings, (connection, *notes, *guesses, *unwanted), _copy_log(logged))
     sent = {one.type for one in logged if one.sender == found.client}
     shows_resets = bool(describe_logged_resets(logged, found.client))
-    return ask_about_sender(draft, answers, possible, sent, shows_resets=shows_resets)
+    unread = sent - {*settings["reads"], *ADMINISTRATIVE, *FRONT_OFFICE - {"B", "C"}, ""}
+    return ask_about_sender(draft, answers, possible, sent, unread=unread, shows_resets=shows_resets)
 
 
 def _learn_from_log(settings: dict[str, Any], logged: Sequence[RecordedHeader], client: str) -> list[str]:
@@ -140,7 +142,9 @@ def draft_file_client(
     further = {str(one): read_client_file(one) for one in samples[1:]}
     every, known = [raw, *further.values()], [] if fields else [*find_fitting_mappings(raw).values()]
     if not known or (form := known[0].mapping.format) in LAYOUTS:
-        source = detect_source(every, fields.read_bytes() if fields else None, options.answers)
+        source = detect_source(
+            every, fields.read_bytes() if fields else None, options.answers, options.charset
+        )
         is_declared = options.answers or options.is_blotter
         shipped = None if is_declared else _find_shipped(known, source.format, every)
         client = _draft_layout(source, shipped, raw, firm.role)
@@ -180,7 +184,14 @@ def _draft_swift(
     draft = NewClient(settings, remarks=(*remarks, *unwanted), sample=samples[0])
     decoded = [one for raw in samples for one in next(iter(mappings.values())).decode(raw)]
     sent, is_lone = {one.message for one in decoded}, any(map(has_lone_local_commission, decoded))
-    return ask_about_sender(draft, answers, possible, sent, has_lone_commission=is_lone)
+    unread = {one.message for one in messages if is_other_type(one)}
+    return ask_about_sender(draft, answers, possible, sent, unread=unread, has_lone_commission=is_lone)
+
+
+def is_other_type(message: MappingTrialMessage) -> bool:
+    """Return whether a message's only fault is that no mapping reads its type."""
+    is_unread = bool(message.message) and not message.mapping
+    return is_unread and all(one.rule is Rule.UNSUPPORTED for one in message.fields)
 
 
 def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes, role: Role) -> NewClient:
@@ -190,9 +201,11 @@ def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes
     if shipped:
         message, text = shipped.mapping.message, f'extends = "{shipped.name}"\n'
         layout, read = shipped.mapping.layout, try_mappings(raw, {message: shipped}).messages
+    # A shipped mapping has read the sample in its own character set, which its headings prove.
+    charset = layout["encoding"] if shipped and "columns" in layout else source.charset
     copies = _COPIES.get((form, role), {})
     outbound = [*(one for names in name_answer_mappings(form).values() for one in names), *copies.values()]
-    mappings = draft_answer_mappings(form, outbound, layout, raw, role)
+    mappings = draft_answer_mappings(form, outbound, layout, raw, role, charset)
     settings = {
         "format": form,
         "reads": {message: _INBOUND},
@@ -200,6 +213,8 @@ def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes
         "dialect": {"counterparty_codes": True, **draft_mapped_dialect(read)},
         "link": {"kind": "folder", "extension": _EXTENSIONS.get(form, form)},
     }
+    if FORMATS[form].takes_charset:
+        settings["charset"] = charset
     return NewClient(settings, {INBOUND_FILE: text, **mappings}, (), raw, source=source)
 
 

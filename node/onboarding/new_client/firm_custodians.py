@@ -98,10 +98,11 @@ def select_custodians(folder: Path, names: Sequence[str]) -> tuple[list[str], li
             questions = QuestionFile(ClientFiles(folder, client).questions, drafted.institution)
             if files.active.exists():
                 confirmed.append(name)
-            elif questions.get_answer(key := _build_key(_STOPS, drafted.bank)) == _YES:
+            elif _is_confirmed(questions, drafted):
                 _follow_answers(folder, client, files, drafted, questions)
                 confirmed.append(name)
             elif name in names:
+                key = _build_key(_STOPS, drafted.bank)
                 raise SetupError(
                     f"{name} is not activated until its firm confirms that it stops instructing that bank"
                     f" itself: answer {key} with yes in {questions.path}, and repeat this command"
@@ -109,6 +110,22 @@ def select_custodians(folder: Path, names: Sequence[str]) -> tuple[list[str], li
             else:
                 waiting.append(name)
     return confirmed, waiting
+
+
+def list_unconfirmed(folder: Path) -> dict[str, str]:
+    """Return the banks of the drafts that `select_custodians` would not activate, by the draft's name."""
+    return {
+        name: drafted.bank
+        for client in _list_clients(folder)
+        for name, drafted in read_custodians(folder, client).items()
+        if not _is_confirmed(
+            QuestionFile(ClientFiles(folder, client).questions, drafted.institution), drafted
+        )
+    }
+
+
+def _is_confirmed(questions: QuestionFile, drafted: DraftedCustodian) -> bool:
+    return questions.get_answer(_build_key(_STOPS, drafted.bank)) == _YES
 
 
 def inherit_answers(folder: Path, lei: str, banks: Sequence[str], own: QuestionFile) -> None:
@@ -161,7 +178,7 @@ def _ask_to_stop(bank: str, ssis: Sequence[StandingDetail], questions: QuestionF
         _build_key(_STOPS, bank),
         f"From its activation on, does the firm stop sending its own settlement instructions to {bank}?",
         f"The SSIs name this bank for {markets}. If both instruct it, each trade settles twice.",
-        _YES,
+        "",
         {_YES: "only the provider instructs it", _NO: "the firm goes on instructing it"},
         is_required=False,
     )

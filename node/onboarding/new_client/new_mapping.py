@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from adapters.catalog import LAYOUTS
+from adapters.charsets import UTF_8
 from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.table import RowKind
 from canonical.message import Role
@@ -64,6 +65,8 @@ def draft_new_mapping(
     role: Role | None,
     fields: bytes | None = None,
     columns: Sequence[tuple[str, str]] = (),
+    *,
+    charset: str = UTF_8,
 ) -> NewMapping:
     """Draft a mapping from a sample. name: the kind of file. fields: the client's field specification.
 
@@ -72,7 +75,9 @@ def draft_new_mapping(
     known = find_fitting_mappings(raw)
     if known and fields is None and next(iter(known.values())).mapping.format not in LAYOUTS:
         return _extending(raw, known)
-    survey = survey_stated(raw, detect_source([raw], fields), role, columns)
+    if known and charset == UTF_8:  # the headings of a shipped mapping prove its character set
+        charset = next(iter(known.values())).mapping.layout.get("encoding", UTF_8)
+    survey = survey_stated(raw, detect_source([raw], fields, charset=charset), role, columns)
     _check_has_trades(survey)
     text, undecided = render_stated_mapping(survey, name), list_undecided(survey)
     form, file = survey.source.format, survey.file

@@ -10,16 +10,18 @@ The keys of the sample's questions are those of `--answer`. Any other part begin
 dot, as in "ssis.column:Depot".
 """
 
+import glob
 import hashlib
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final, TypeVar, get_args
 
 from pydantic import BaseModel, Field, ValidationError
 
+from adapters.charsets import UTF_8, Charset
 from adapters.formats.delimited.cells import normalize_cell
 from node.consortium.setup.cards import SetupError
 from node.core.base.private_file import make_private_folder, write_private
@@ -28,6 +30,7 @@ from node.onboarding.new_client.question_rows import AGREED, QuestionRow, read_r
 
 UNANSWERED: Final = "?"
 """In the spreadsheet it withdraws an answer. In an option it is a placeholder."""
+CHARSET_KEY: Final = "files.charset"
 _SHARED_NAMES_MIN: Final = 2 / 3  # of two samples in one layout: documents omit their empty fields
 _T = TypeVar("_T")
 
@@ -60,9 +63,11 @@ class _Record(BaseModel):
 
     is_waiting: a run has stopped for answers. unapplied: the keys of answers that no draft has used yet.
     layout: the names in the samples. other_layouts: those of earlier samples, each with its answers.
+    charset: the usual one in the firm's country, in which its spreadsheet program saves.
     """
 
     institution: str
+    charset: str = UTF_8
     rows: dict[str, QuestionRow] = Field(default_factory=dict[str, QuestionRow])
     digests: list[str] = Field(default_factory=list[str])
     is_waiting: bool = False
@@ -75,14 +80,16 @@ class QuestionFile:
     """The questions and answers of one client. Raises SetupError.
 
     path: the spreadsheet. options: the command's answers, by key. problems: the answers that do not count.
+    charset: the usual one in the firm's country; by default as recorded.
     """
 
-    def __init__(self, path: Path, institution: str) -> None:
+    def __init__(self, path: Path, institution: str, charset: str = "") -> None:
         self.path, self._client = path, path.name.removesuffix(".questions.csv")
         self._record_path = path.with_name(f"{self._client}.answers.json")
         self.options, self.problems = dict[str, str](), dict[str, str]()
         self._asked, self._changed = dict[str, FirmQuestion](), dict[str, str]()
         self._given, self._record = list[tuple[str, str]](), self._load_record(institution)
+        self._record.charset = charset or self._record.charset
         for one in self._list_copies():
             self.read_answers(one.read_bytes(), str(one))
 
@@ -136,6 +143,12 @@ class QuestionFile:
         return row is not None and bool(row.question) and bool(row.problem or not row.answer)
 
     @property
+    def charset(self) -> str:
+        """The character set of the firm's files that are not Unicode."""
+        answer = self.get_answer(CHARSET_KEY)
+        return answer if answer in get_args(Charset) else self._record.charset
+
+    @property
     def answers(self) -> dict[str, str]:
         """All answers that have not been rejected, by key."""
         keys = (*self._record.rows, *self.options)
@@ -177,6 +190,10 @@ class QuestionFile:
     def _rows(self) -> Iterable[QuestionRow]:
         return self._record.rows.values()
 
+    def propose_charset(self, charset: str) -> None:
+        """Read the firm's files in another set than its country's, unless it answers otherwise."""
+        self._record.charset = charset
+
     def give(self, answers: Iterable[tuple[str, str]]) -> None:
         """Take answers from options or the terminal. They replace those of earlier runs."""
         for key, answer in (one for one in answers if one[1] != UNANSWERED):
@@ -201,7 +218,7 @@ class QuestionFile:
         if (digest := hashlib.sha256(raw).hexdigest()) in self._record.digests:
             return
         before = self.answers
-        for row in read_rows(raw, name, self._client):
+        for row in read_rows(raw, name, self._client, self._record.charset):
             key, answer = self._find_key(row.key), row.answer
             answer = row.proposed if _fold(answer) == AGREED and row.proposed else answer
             answer = _match_choice(self._record.rows[key], answer) if key in self._record.rows else answer
@@ -261,7 +278,9 @@ class QuestionFile:
         return _Record(institution=institution, digests=[*record.digests, *present])
 
     def _list_copies(self) -> list[Path]:
-        return [one for one in map(self.path.with_suffix, (".csv", ".xlsx", ".xls")) if one.exists()]
+        """List the spreadsheet and its copies, under names such as "x.questions (1).csv" too."""
+        copies = self.path.parent.glob(f"{glob.escape(self.path.stem)}*")
+        return sorted(one for one in copies if one.is_file() and not one.name.endswith(".tmp"))
 
     def _find_key(self, written: str) -> str:
         """Return the key that a cell means. Saving may narrow its letters, or replace some by ?."""
@@ -287,9 +306,9 @@ class QuestionFile:
 
 
 @contextmanager
-def open_question_file(path: Path, institution: str) -> Iterator[QuestionFile]:
+def open_question_file(path: Path, institution: str, charset: str = "") -> Iterator[QuestionFile]:
     """Read a client's answers, and save them with the questions however the block ends."""
-    questions = QuestionFile(path, institution)
+    questions = QuestionFile(path, institution, charset)
     try:
         yield questions
     finally:

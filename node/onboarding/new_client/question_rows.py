@@ -14,7 +14,6 @@ from adapters.formats.delimited.grid import GridRow, decode_table, read_grid
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.unknown_text import DECLARED_DELIMITER
 from adapters.formats.delimited.workbook import is_workbook
-from canonical.problems import Rule
 from node.consortium.setup.cards import SetupError
 
 AGREED: Final = "ok"
@@ -52,18 +51,10 @@ def write_rows(rows: Iterable[QuestionRow], client: str) -> bytes:
     return written.getvalue().encode("utf-8-sig", "replace")
 
 
-def is_question_file(raw: bytes) -> bool:
-    """Tell whether a file is a copy of the spreadsheet, as a firm returns it among its other files."""
-    try:
-        return any(_has_headings(row) and "question" in _list_names(row) for row in _read_grid_rows(raw)[:10])
-    except FileRejectedError:
-        return False
-
-
-def read_rows(raw: bytes, name: str, client: str) -> Iterator[QuestionRow]:
+def read_rows(raw: bytes, name: str, client: str, charset: str) -> Iterator[QuestionRow]:
     """Yield the key, the proposal and the answer of each row. name: the file's. Raises SetupError."""
     try:
-        rows = _read_grid_rows(raw)
+        rows = _read_grid_rows(raw, charset)
     except FileRejectedError as error:
         raise SetupError(f"{name} cannot be read: {error.problems[0].text}") from error
     top = next((at for at, row in enumerate(rows) if _has_headings(row)), None)
@@ -79,17 +70,11 @@ def read_rows(raw: bytes, name: str, client: str) -> Iterator[QuestionRow]:
             raise SetupError(f"{name}, line {row.line}: the answer has no Key: move it to its question's row")
 
 
-def _read_grid_rows(raw: bytes) -> tuple[GridRow, ...]:
+def _read_grid_rows(raw: bytes, charset: str) -> tuple[GridRow, ...]:
     read = partial(read_grid, bytes_max=_BYTES_MAX, rows_max=_ROWS_MAX, characters_max=_CELL_CHARACTERS_MAX)
     if is_workbook(raw):
         return read(raw).rows
-    try:
-        text = decode_table(raw)
-    except FileRejectedError as error:
-        if error.problems[0].rule is not Rule.UNDECODABLE or b"Answer" not in raw[:_CELL_CHARACTERS_MAX]:
-            raise
-        # Excel's plain CSV in Western Europe and America, whose typographic quotes prove no character set.
-        text = raw.decode("cp1252", "ignore")
+    text = decode_table(raw, charset)
     # The texts are full of commas and bars, so only the headings show the delimiter.
     if (found := _DELIMITER.search(text)) and not DECLARED_DELIMITER.match(text):
         text = f"sep={found[1] or found[2]}\n{text}"

@@ -21,7 +21,7 @@ from node.consortium.setup.settings import ClientSettings, load_client_settings
 from node.consortium.setup.toml_folder import toml_files
 from node.pipeline.clients.settings_files import mappings_folder
 
-_REDRAFTED: Final = ("mappings", "reads", "counterparties")
+_REDRAFTED: Final = ("mappings", "reads", "counterparties", "charset")
 _EXTENDS: Final = "extends = "
 _REPLACED_LINE: Final = re.compile(r"(?m)^(?:message|answer|refusal) = .*\n")
 
@@ -62,6 +62,7 @@ class Redraft:
             raise SetupError(f"the answers of {old.name} echo fields, which a draft cannot: edit its mapping")
         [native] = drafted["reads"] if text.startswith(_EXTENDS) else [self.inbound]
         own = {"mappings": f"../mappings/{self.folder.name}", "reads": {native: self.inbound}}
+        own |= {"charset": drafted["charset"]} if "charset" in drafted else {}
         return parse_toml(self._active.read_bytes()) | own | {"counterparties": codes | old.counterparties}
 
     def iter_mappings(self, text: str) -> Iterator[tuple[str, str]]:

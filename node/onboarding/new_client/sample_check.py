@@ -16,7 +16,7 @@ from node.onboarding.mapping_tools.check import check_mapping_file
 from node.onboarding.mapping_tools.selection import load_client_mappings
 from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
 from node.onboarding.new_client.client_files import ClientFiles
-from node.onboarding.new_client.drafts import is_fix_log
+from node.onboarding.new_client.drafts import is_fix_log, is_other_type
 from node.onboarding.new_client.table_mapping import UNFINISHED
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import clear_mapping_cache
@@ -71,7 +71,15 @@ def find_malformed_samples(files: ClientFiles, state: NetworkState) -> list[str]
     """List the faults in MT or ISO 20022 samples that no master data cures."""
     if load_client_settings(files.draft).format.kind not in _REHEARSED:
         return []
-    return _list_rejections(_try_samples(files, state))
+    # The firm is asked about each type that no mapping reads. The rehearsal counts the rejected ones.
+    return _list_rejections(
+        {path: _drop_other_types(one) for path, one in _try_samples(files, state).items()}
+    )
+
+
+def _drop_other_types(trial: MappingTrial) -> MappingTrial:
+    kept = tuple(one for one in trial.messages if not is_other_type(one))
+    return trial.model_copy(update={"messages": kept, "rejected": sum(one.rejected for one in kept)})
 
 
 def _try_samples(files: ClientFiles, state: NetworkState) -> dict[Path, MappingTrial]:

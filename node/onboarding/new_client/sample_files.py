@@ -17,7 +17,7 @@ LEFT_BY_PROGRAMS: Final = (".", "~$", "Thumbs.db", "desktop.ini", "__MACOSX")
 @contextmanager
 def collect_samples(named: Sequence[Path]) -> Iterator[list[Path]]:
     """Give the files in their order, a folder's by name. FIX logs become one file. Raises SetupError."""
-    paths = list(dict.fromkeys(one for path in named for one in _list_files(path)))
+    paths = list(dict.fromkeys(one for path in named for one in list_sample_files(path)))
     if len(paths) > 1 and (len(paths) > FILES_MAX or sum(one.stat().st_size for one in paths) > BYTES_MAX):
         raise SetupError(
             f"--sample takes up to {FILES_MAX:,} files and {BYTES_MAX:,} bytes: give a part of them"
@@ -33,7 +33,8 @@ def collect_samples(named: Sequence[Path]) -> Iterator[list[Path]]:
         yield [joined]
 
 
-def _list_files(path: Path) -> list[Path]:
+def list_sample_files(path: Path) -> list[Path]:
+    """List a folder's files by name; a file stands for itself. Raises SetupError."""
     if not path.is_dir():
         return [path]
     found = sorted(

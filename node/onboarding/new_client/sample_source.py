@@ -7,6 +7,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from adapters.catalog import LAYOUTS
+from adapters.charsets import UTF_8
 from adapters.document_tree import DocumentError, Element
 from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.table import Table
@@ -31,12 +32,15 @@ _FIXED_WIDTH: Final = "fixed_width"
 
 
 def detect_source(
-    samples: Sequence[bytes], fields: bytes | None = None, answers: Sequence[tuple[str, str]] = ()
+    samples: Sequence[bytes],
+    fields: bytes | None = None,
+    answers: Sequence[tuple[str, str]] = (),
+    charset: str = UTF_8,
 ) -> TableSource:
     """Return how samples become tables. fields: a field list. Raises SampleError, FieldListError."""
     if not samples[0].strip():
         raise SampleError("the sample is empty: give a file with some trades")
-    source = _detect_format(samples[0], fields)
+    source = _detect_format(samples[0], fields, charset)
     given = {name: path for name, path in answers if name in (RECORDS, FUNDS)}
     if not source.is_document:
         if given:
@@ -68,10 +72,10 @@ def _shape_source(samples: Sequence[bytes], source: TableSource, given: Mapping[
     return replace(source, rule=source.rule.model_copy(update={"paths": paths, "lists": lists}))
 
 
-def list_layout_names(samples: Sequence[bytes], fields: bytes | None) -> set[str]:
+def list_layout_names(samples: Sequence[bytes], fields: bytes | None, charset: str) -> set[str]:
     """List the samples' headings or paths, which no answer changes; none if the samples are unreadable."""
     try:
-        if not (source := _detect_format(samples[0], fields)).is_document:
+        if not (source := _detect_format(samples[0], fields, charset)).is_document:
             return set(source.headings)
         return {one for raw in samples for root in source.read_elements(raw) for one in _iter_paths(root, "")}
     except (SampleError, DocumentError):  # `detect_source` names the cause
@@ -85,14 +89,14 @@ def _iter_paths(element: Element, path: str) -> Iterator[str]:
         yield from _iter_paths(child, f"{path}/{child.name}")
 
 
-def _detect_format(raw: bytes, fields: bytes | None) -> TableSource:
+def _detect_format(raw: bytes, fields: bytes | None, charset: str) -> TableSource:
     """A field list means fixed width, whatever the bytes of its binary numbers look like."""
     if fields is None and (form := _DOCUMENTS.get(raw.lstrip(_BEFORE_DOCUMENT)[:1])):
-        return TableSource(form, {"messages": "unknown"})
-    described = parse_field_list(fields) if fields is not None else ()
+        return TableSource(form, {"messages": "unknown"}, charset=charset)
+    described = parse_field_list(fields, charset) if fields is not None else ()
     for form in (_FIXED_WIDTH,) if described else (DELIMITED, _FIXED_WIDTH):
         try:
-            sketch = LAYOUTS[form].sketch(raw, described)
+            sketch = LAYOUTS[form].sketch(raw, described, charset)
         except ValueError as error:
             raise SampleError(f"the client's list of fields: {error}: correct it") from error
         if sketch is not None:
@@ -101,6 +105,7 @@ def _detect_format(raw: bytes, fields: bytes | None) -> TableSource:
                 sketch.layout,
                 TableRule(answers=dict(_iter_listed_codes(sketch.columns))),
                 sketch.remarks,
+                charset,
             )
     text = "the sample is not a table, a fixed-width file, or a document or message with trades"
     raise SampleError(f"{text}: give another one; save workbooks as .xlsx without a password")

@@ -21,6 +21,8 @@ from node.pipeline.tables.answered_file import COLUMN_PREFIX
 
 VOUCHED: Final = "# The firm vouches for this place of trade.\n"
 _NONE: Final = "none"
+_RECORD: Final = "record"
+_FREE_TEXT: Final = re.compile(r"MT\d99|admi\.004.*|[BC]")  # News (B) and Email (C) in FIX
 _FOLLOW: Final = "follow"
 _VERSION: Final = "sese.023.002.11"
 _ISO_CUSTODIAN: Final = {
@@ -91,10 +93,14 @@ def ask_about_sender(
     copies: Mapping[str, str],
     sent: Collection[str],
     *,
+    unread: Collection[str] = (),
     has_lone_commission: bool = False,
     shows_resets: bool = False,
 ) -> NewClient:
-    """Complete a firm's draft. copies: all that it can get. sent: the message types in its sample."""
+    """Complete a firm's draft. copies: all that it can get. sent: the message types in its sample.
+
+    unread: those of them that are no trades, and that no mapping reads.
+    """
     questions, settings, reading = StandardQuestions(answers), draft.settings, dict[str, Any]()
     # A firm that gets a copy must also learn that it is cancelled.
     kinds = [one for one in copies if one != "cancellation"]
@@ -112,7 +118,8 @@ def ask_about_sender(
     notices = [one for one in get_args(NoticeType) if one in settings["reads"]]
     text = "Which of its messages only inform? The draft matches all."
     question = FirmQuestion("informs", text, evidence, _NONE, dict.fromkeys(notices, ""))
-    if informs := questions.ask_several(question, is_shown=any(one in sent for one in notices)):
+    informs = questions.ask_several(question, is_shown=any(one in sent for one in notices)) or []
+    if informs := [*informs, *(one for one in sorted(unread) if _is_recorded(questions, one))]:
         reading["informs"] = informs
 
     if settings["mappings"] in _RECEIVER:
@@ -134,6 +141,17 @@ def ask_about_sender(
         if (answer := questions.ask(question, is_shown=not shows_resets, is_free=True)) not in ("", _FOLLOW):
             settings["link"] |= _parse_resets(answer)
     return questions.finish(draft)
+
+
+def _is_recorded(questions: StandardQuestions, message_type: str) -> bool:
+    """Ask whether a type is recorded or rejected. Any but free text may say something about a trade."""
+    is_text = bool(_FREE_TEXT.fullmatch(message_type))
+    default = _RECORD if is_text else "reject"
+    text = f"Is each {message_type} recorded unread, or rejected? The draft has {default}."
+    evidence = f"The sample has this type, which {'is free text' if is_text else 'no mapping reads'}."
+    choices = {_RECORD: "It says nothing about a trade", "reject": "A person must look at it"}
+    question = FirmQuestion(f"informs:{message_type}", text, evidence, _RECORD * is_text, choices)
+    return (questions.ask(question) or default) == _RECORD
 
 
 def _parse_resets(answer: str) -> dict[str, Any]:

@@ -70,7 +70,7 @@ def survey_stated(
 
 def render_stated_mapping(survey: TableSurvey, message: str) -> str:
     """Return the text of a mapping that also holds on a node. It ends with [table.answers]."""
-    text = render_table_mapping(survey).removeprefix(f"{UNFINISHED}\n")
+    text = render_table_mapping(survey, survey.source.charset).removeprefix(f"{UNFINISHED}\n")
     lines = text.replace('message = "trades"', f"message = {format_toml(message)}", 1).split("\n")[:-1]
     # A unit's key depends on the securities' kinds, which only a node knows. Its name does not.
     saved = {one.name for one in list_saved_answers(survey)}

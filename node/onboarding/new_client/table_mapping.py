@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 import tomli_w
 
+from adapters.charsets import UTF_8
 from adapters.format import NativeMessage
 from canonical.problems import Problem
 from canonical.trade import FundFigures
@@ -51,12 +52,13 @@ class MappingAnswer(NamedTuple):
     question: Question | None
 
 
-def render_table_mapping(survey: TableSurvey) -> str:
-    """Return the text of the mapping that keeps a sample's reading."""
+def render_table_mapping(survey: TableSurvey, charset: str = UTF_8) -> str:
+    """Return the text of the mapping that keeps a sample's reading. charset: if no client's file has it."""
     rule, answers = survey.rule, list(list_saved_answers(survey))
     source = survey.source
     head = {"format": source.format, "message": "trades", **name_answer_mappings(source.format)}
     layout = source.layout if source.is_document else {"columns": survey.file.headings}
+    layout = layout if charset == UTF_8 else {"encoding": charset, **layout}
     lines = [
         *(f"{name} = {format_toml(one)}" for name, one in head.items()),
         "",

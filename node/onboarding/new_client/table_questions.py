@@ -65,5 +65,8 @@ def _describe_question(name: str, question: Question, *, is_required: bool) -> F
     text = format_question(question)
     if question.scope is Scope.UNIT and not is_required:
         text = f"{text} {_ONLY_IF_READ}"
+    evidence = question.example
+    if question.reason:
+        evidence = f"{evidence} (proposed because {question.reason})".strip()
     # The reader checks the answer, because it also takes synonyms, and patterns that are not offered.
-    return FirmQuestion(name, text, question.example, question.proposed, choices, is_required, lambda _: "")
+    return FirmQuestion(name, text, evidence, question.proposed, choices, is_required, lambda _: "")

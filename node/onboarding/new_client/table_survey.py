@@ -34,7 +34,12 @@ from node.onboarding.new_client.contract_questions import (
     suggest_fields,
 )
 from node.onboarding.new_client.document_shape import FUNDS, RECORDS
-from node.onboarding.new_client.likely_answers import propose_answer, quote_evidence
+from node.onboarding.new_client.likely_answers import (
+    is_refuted,
+    list_needless,
+    propose_answer,
+    quote_evidence,
+)
 from node.onboarding.new_client.proved_columns import prove_answers
 from node.onboarding.new_client.question_file import UNANSWERED
 from node.onboarding.new_client.sample_source import flatten_funds, read_samples
@@ -68,6 +73,7 @@ from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
 from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
+_OTHER_FEE: Final = "other_fee"
 _ROUNDS_MAX: Final = 8
 _CODE_CHARACTERS_MAX: Final = 40  # a longer text is no code, and is not kept in the mapping
 _OF_ANY_SECURITY: Final = ("action_code", "side_code", "status", BLOCK_ACCOUNT, *declarations.TOPICS)
@@ -201,12 +207,20 @@ class TableSample:
                 choices = ", ".join(one.value for one in question.options)
                 raise AnswerError(question.name, answer, f"give one of {choices}")
         questions, further = _list_questions(reading, given), dict[str, Question]()
-        for reads_all in (True, False) if questions else ():
-            further |= self._explore(reading, given, reads_all=reads_all)
+        tried = reading
+        for reads_all in (False, True) if questions else ():
+            found, tried = self._explore(reading, given, reads_all=reads_all)
+            further = found | further
+        questions, further = (
+            {name: _withdraw(one) if is_refuted(tried.file, one) else one for name, one in each.items()}
+            for each in (questions, further)
+        )
         rivals = self._list_rival_units(reading.file, questions | further)
         if ACTION_QUESTION in questions:  # the codes matter only if their column is chosen
             questions = {name: one for name, one in questions.items() if one.topic != "action_code"}
-        dependent = {name: one for name, one in further.items() if name not in questions}
+        needless = list_needless(reading.file, questions | further)
+        dependent = {name: one for name, one in further.items() if name not in {*questions, *needless}}
+        questions = {name: one for name, one in questions.items() if name not in needless}
         optional = {
             name: _complete_question(reading, one)
             for name, one in (rivals | list_optional_questions(reading.file, given)).items()
@@ -218,8 +232,11 @@ class TableSample:
 
     def _explore(
         self, reading: _Reading, given: Mapping[str, str], *, reads_all: bool
-    ) -> dict[str, Question]:
-        """Collect the questions that assumed answers raise. reads_all: also the supposed charges."""
+    ) -> tuple[dict[str, Question], _Reading]:
+        """Return the questions that assumed answers raise, and the reading under all of those answers.
+
+        reads_all: also the supposed charges.
+        """
         assumed, found = dict(given), dict[str, Question]()
         for _ in range(_ROUNDS_MAX):
             if not (
@@ -231,7 +248,7 @@ class TableSample:
             found |= new
             assumed |= _assume(new, reads_all=reads_all)
             reading = self._read({name: one for name, one in assumed.items() if name not in CONTRACT_CHOICES})
-        return found
+        return found, reading
 
     def _list_rival_units(self, file: LinkFile, asked: Mapping[str, Question]) -> dict[str, Question]:
         """Ask the unit of each open column that may be the missing price or quantity, or else an amount."""
@@ -401,7 +418,12 @@ def _list_questions(reading: _Reading, given: Mapping[str, str]) -> dict[str, Qu
 def _complete_question(reading: _Reading, question: Question) -> Question:
     """Give a question its likeliest answer, and the row that raises it if it has no other example."""
     example = question.example or quote_evidence(reading.files, question)
-    return replace(question, proposed=propose_answer(reading.file, question), example=example)
+    answer, reason = propose_answer(reading.file, question)
+    return replace(question, proposed=answer, example=example, reason=reason if answer else "")
+
+
+def _withdraw(question: Question) -> Question:
+    return replace(question, proposed="", reason="")
 
 
 def _list_moot(file: LinkFile) -> set[str]:
@@ -425,6 +447,7 @@ def _assume(questions: Mapping[str, Question], *, reads_all: bool) -> dict[str, 
     for name, question in questions.items():
         answer = question.proposed or next((one.value for one in question.options), "")
         if question.scope is Scope.COLUMN:
+            answer = question.proposed or (_OTHER_FEE if question.accepts(_OTHER_FEE) else answer)
             assumed[name] = answer if reads_all or FIELDS.get(answer) not in CHARGES else IGNORED
         elif question.topic == COLUMN_OF and answer != NO_COLUMN:
             assumed[COLUMN_PREFIX + answer] = question.subject

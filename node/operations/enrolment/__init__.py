@@ -6,6 +6,8 @@ handover        decides what each file in a firm's folder is
 first_data      a new institution's funds, SSIs and aliases; list_questions asks about their columns
 first_funds     reads its fund lists; fund_accounts joins their custody accounts to the SSIs
 broker_accounts reads a broker's own account numbers
+counterparty_codes reads a firm's codes for its counterparties
+list_kinds      says why each kind of list does or does not fit a file
 planned_node    the network and clients that the drafts would give
 draft_clients   lets replay, spec and shadow accept drafts
 sample_codes    finds the firms that a sample names by its own codes

@@ -7,6 +7,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from stdnum.lei import is_valid as is_lei
+
 from adapters.formats.delimited.column_names import FUND_NAMES
 from adapters.formats.delimited.recogniser import (
     CONCLUSIVE,
@@ -20,7 +22,12 @@ from canonical.identifiers import FundAccount
 from canonical.settlement.participants import is_among
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import describe_column_option, read_list_file, read_list_rows, recognise_list
+from node.core.base.list_files import (
+    check_accounts,
+    describe_column_option,
+    read_list_rows,
+    recognise_list,
+)
 from node.core.base.toml_files import validate_model
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.operations.enrolment.list_questions import Choices, ListQuestions, propose_by_words
@@ -28,7 +35,7 @@ from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
 from node.pipeline.tables.ssi_headings import combine_words
 
 _CLIENT: Final = "client clients customer counterparty assetmanager manager investmentmanager investor 顧客"
-_FUND: Final = "fund fundcode fundid fundaccount fundref portfolio portfoliocode portfolioid"
+_FUND: Final = "fund fundcode fundid fundlei fundaccount fundref portfolio portfoliocode portfolioid"
 _OWN: Final = "account accountno accountnumber accountcode accountid ac acno"
 _OTHER: Final = "other"
 _UNKNOWN: Final = "a counterparty whose name the provider does not have yet"
@@ -114,7 +121,8 @@ class AccountLists:
 
         def score_codes(column: SampleColumn) -> float:
             def is_code(text: str) -> bool:
-                return any(one.account.code == text for one in self._known.get(build_key(text), ()))
+                funds = self._known.get(build_key(text), ())
+                return any(one.account.code == text or is_lei(text) for one in funds)
 
             return CONCLUSIVE if 2 * measure_share(column, is_code) > 1 else 0
 
@@ -122,7 +130,7 @@ class AccountLists:
 
     def _list_columns(self, path: Path, choices: Choices) -> list[tuple[SampleColumn, str]]:
         try:
-            table = recognise_list(read_list_file(path, SetupError), self._build_fields(), choices)
+            table = recognise_list(self._columns.read_file(path), self._build_fields(), choices)
         except ColumnChoiceError:  # reading the rows reports it
             return []
         is_complete = {"alias", "fund"} <= {field for _, field in table.columns}
@@ -133,10 +141,20 @@ class AccountLists:
             self._notify(f"{path}: columns not used: {', '.join(columns)}")
 
         fields, remedy, left_out = self._build_fields(), describe_column_option("accounts."), list[str]()
-        for line, cells in read_list_rows(
-            path, fields, ("alias",), SetupError, skipped=name_skipped, choices=choices, remedy=remedy
+        for row in read_list_rows(
+            path,
+            fields,
+            ("alias",),
+            SetupError,
+            skipped=name_skipped,
+            notify=self._notify,
+            charset=self._columns.charset,
+            choices=choices,
+            remedy=remedy,
         ):
-            place = f"{path}: line {line}: "
+            if faults := check_accounts(path, row, ["alias"]):
+                raise SetupError(faults[0])
+            cells, place = row.cells, f"{path}: line {row.line}: "
             if (fund := self._find_fund(cells["client"], cells["fund"], place)) is None:
                 left_out.append(cells["alias"])
                 continue
@@ -191,7 +209,7 @@ class AccountLists:
         return "" if answer == _OTHER else answer
 
 
-def _propose(column: SampleColumn) -> str:
+def _propose(column: SampleColumn) -> list[str]:
     words = {
         "fund": r"fund|fonds|portfolio|(client|customer|their).*(acc|ref|a/c)",
         "alias": r"acc|a/c|our|konto",

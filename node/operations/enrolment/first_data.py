@@ -17,7 +17,6 @@ from canonical.message import Role
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import read_list_file
 from node.onboarding.new_client.question_file import QuestionFile
 from node.operations.enrolment.broker_accounts import ACCOUNT_MEANINGS, AccountLists, BrokerClients
 from node.operations.enrolment.first_funds import FUND_MEANINGS, FundLists
@@ -144,10 +143,10 @@ def _read_ssis(
     def find_fund(text: str) -> str | None:
         return codes.get(text) or find_named_fund(by_name[build_key(text)], text)
 
-    reader = SsiListReader(find_fund, _ALWAYS, (), role is Role.BROKER)
+    reader = SsiListReader(find_fund, _ALWAYS, (), role is Role.BROKER, columns.charset)
 
     def list_columns(path: Path, choices: Choices) -> list[tuple[SampleColumn, str]]:
-        return replace(reader, choices=choices).list_columns(read_list_file(path, SetupError))
+        return replace(reader, choices=choices).list_columns(columns.read_file(path))
 
     propose = partial(propose_by_words, patterns=_SSI_WORDS)
     chosen = {path: columns.decide(path, partial(list_columns, path), propose) for path in paths}

@@ -21,7 +21,12 @@ from adapters.mapping.market_names import find_country
 from canonical.identifiers import is_isin
 from canonical.settlement.participants import is_bic
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import ListColumns, read_list_file, read_list_rows, recognise_list
+from node.core.base.list_files import (
+    ListColumns,
+    check_accounts,
+    read_list_rows,
+    recognise_list,
+)
 from node.core.base.toml_files import validate_model
 from node.operations.enrolment.fund_accounts import FundCustody
 from node.operations.enrolment.list_questions import Choices, ListQuestions, propose_by_words
@@ -100,7 +105,7 @@ class FundLists:
                     )
 
     def _choose_columns(self, path: Path) -> Choices:
-        raw, needed = read_list_file(path, SetupError), set[str]()
+        raw, needed = self._questions.read_file(path), set[str]()
         list_columns = partial(_list_columns, raw, needed)
         choices = self._questions.decide(path, list_columns, _propose, lambda one: one.place in needed)
         with suppress(ColumnChoiceError):  # reading the rows reports it
@@ -108,14 +113,24 @@ class FundLists:
         return choices
 
     def _read_file(self, path: Path, choices: Choices) -> None:
-        for row in read_fund_list(path, self._notify, FUND_FIELDS, choices, "funds.").tables:
+        charset = self._questions.charset
+        for row in read_fund_list(path, self._notify, FUND_FIELDS, choices, "funds.", charset=charset).tables:
             fund = validate_model(Fund, {**row, "investor": self._lei}, SetupError, f"{path}: ")
             earlier = self.funds.get(code := fund.account.code, fund)
             aliases = tuple(dict.fromkeys((*earlier.aliases, *fund.aliases)))
             self.funds[code] = fund.model_copy(update={"aliases": aliases, "name": earlier.name or fund.name})
-        for line, cells in read_list_rows(
-            path, FUND_FIELDS, ("account",), SetupError, skipped=lambda _: None, choices=choices
+        for listed in read_list_rows(
+            path,
+            FUND_FIELDS,
+            ("account",),
+            SetupError,
+            skipped=lambda _: None,
+            charset=charset,
+            choices=choices,
         ):
+            line, cells = listed
+            if faults := check_accounts(path, listed, ["safekeeping"]):
+                raise SetupError(faults[0])
             bank, account = (
                 "" if _NO_ACCOUNT.fullmatch(cells[one]) else cells[one]
                 for one in ("custodian", "safekeeping")
@@ -157,7 +172,7 @@ def _list_columns(raw: bytes, needed: set[str], choices: Choices) -> list[tuple[
         if not has_codes or get_close_matches(one.name.lower(), FUND_FIELDS, n=1, cutoff=0.8)
     )
     return [
-        (one, field or ("" if one.place in needed or _propose(one) != IGNORED else IGNORED))
+        (one, field or ("" if one.place in needed or _propose(one) != [IGNORED] else IGNORED))
         for one, field in filled
     ]
 
@@ -183,19 +198,19 @@ def _has_bank_names(column: SampleColumn) -> bool:
     return is_named and not measure_share(column, lambda text: is_bic(text) or re.search(r"\d", text))
 
 
-def _propose(column: SampleColumn) -> str:
-    """Propose a field for a column that its heading does not decide."""
-    if close := get_close_matches(column.name.lower(), FUND_FIELDS, n=1, cutoff=0.8):
-        return close[0] if FUND_FIELDS[close[0]].accepts(column) else IGNORED
+def _propose(column: SampleColumn) -> list[str]:
+    """Propose fields for a column that its heading does not decide, the likeliest first."""
+    close = get_close_matches(column.name.lower(), FUND_FIELDS, n=1, cutoff=0.8)
+    if close and not FUND_FIELDS[close[0]].accepts(column):
+        return [IGNORED]
     if _has_bics(column) and re.search(rf"bank|custod|{BIC.replace(' ', '|')}", column.name, re.IGNORECASE):
-        return "custodian"
+        return close or ["custodian"]
     if measure_share(column, lambda text: " " in text or is_isin(text)) > SUGGESTIVE:
-        return IGNORED
+        return close or [IGNORED]
     has_digits = measure_share(column, lambda text: any(map(str.isdigit, text)))
     words = {"safekeeping": _ACCOUNT_WORDS} if has_digits else {}
-    return propose_by_words(
-        column, words | {"account": r"fund|fonds|portfolio|mandate"} if _is_key(column) else words
-    )
+    words |= {"account": r"fund|fonds|portfolio|mandate"} if _is_key(column) else {}
+    return [*close, *(one for one in propose_by_words(column, words) if one not in close)] or [IGNORED]
 
 
 def _is_key(column: SampleColumn) -> bool:

@@ -93,7 +93,7 @@ class AccountJoin:
                 yield replace(ssi, account=fund)
                 continue
             # An SSI with only a place leaves the bank to the fund list.
-            if not (side.get("agent") or side.get("participant")):
+            if not (side.get("agent") or side.get("participant") or side.get("custodian")):
                 side["agent"] = custodian
             # The fund list chooses the custodian, and the SSI's bank may be its agent in that market.
             elif not is_same_bank:
@@ -123,7 +123,6 @@ class AccountJoin:
             "funds.accounts",
             "The fund list and the SSIs give a fund different accounts or custodians. Which are instructed?",
             differing,
-            "ssis",
             {"ssis": "those in the SSIs", _FUNDS: "those in the fund list"},
         )
 
@@ -143,19 +142,18 @@ class AccountJoin:
             f" Are these its local agents, so that {custodian} gets the instructions?"
         )
         choices = {_YES: "", "no": "its funds do not use those SSIs"}
-        return self._ask(f"funds.agents:{custodian}", text, agents, _YES, choices) == _YES
+        return self._ask(f"funds.agents:{custodian}", text, agents, choices) == _YES
 
     def _is_kept_everywhere(self, ssis: Sequence[StandingDetail]) -> bool:
         banks = sorted({(find_custodian(one.own) or "")[:BIC_OF_BANK] for one in ssis} - {""})
         text = "The fund list has one account for a fund, and no custodian. Is that its account at each bank?"
         choices = {_YES: "", "no": "add a column Custodian BIC"}
-        return len(banks) <= 1 or self._ask("funds.same_account", text, iter(banks), "no", choices) == _YES
+        return len(banks) <= 1 or self._ask("funds.same_account", text, iter(banks), choices) == _YES
 
-    def _ask(
-        self, key: str, text: str, examples: Iterator[str], proposed: str, choices: Mapping[str, str]
-    ) -> str:
+    def _ask(self, key: str, text: str, examples: Iterator[str], choices: Mapping[str, str]) -> str:
+        """Nothing is proposed: only the firm knows which of its lists is right."""
         if key not in (answers := self._answers):
-            question = FirmQuestion(key, text, _list_some([*dict.fromkeys(examples)]), proposed, choices)
+            question = FirmQuestion(key, text, _list_some([*dict.fromkeys(examples)]), "", choices)
             answers[key] = self._questions.ask(question)
         self.is_open |= not answers[key]
         return answers[key]

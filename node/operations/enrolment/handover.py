@@ -1,6 +1,7 @@
 """Decide by its content what each file is in the folder that a firm hands over.
 
-A file that fits nothing becomes a question. The answer to that question also overrules the decision.
+A file that no reader takes, or several, becomes a question with their reasons.
+The answer to that question also overrules the decision.
 """
 
 import csv
@@ -8,45 +9,40 @@ import io
 import json
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from decimal import Decimal
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
+from adapters.charsets import decode_text
 from adapters.errors import YakujoError
 from adapters.formats.delimited.column_names import SIDED_QUANTITIES, find_meaning, split_words
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX
-from adapters.formats.delimited.grid import Grid, GridCell, detect_encoding, read_grids, read_sheet
+from adapters.formats.delimited.grid import Grid, GridCell, read_grids, read_sheet, to_unicode
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
-from adapters.formats.delimited.recogniser import IGNORED, build_columns, measure_share
+from adapters.formats.delimited.recogniser import build_columns
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.workbook import is_workbook, open_workbook
 from adapters.layout import SampleColumn
 from canonical.base import Term
-from canonical.depositories import find_depository
-from canonical.identifiers import is_isin
 from canonical.message import Role
-from canonical.settlement.participants import is_bic
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import recognise_list
 from node.core.base.private_file import write_private
 from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.onboarding.new_client.sample_files import FILES_MAX, LEFT_BY_PROGRAMS
-from node.operations.enrolment.broker_accounts import ACCOUNT_FIELDS
-from node.operations.enrolment.first_funds import FUND_FIELDS
+from node.operations.enrolment.list_kinds import ListTrial, is_mostly
 from node.operations.enrolment.tolerance_list import is_tolerance_list
-from node.pipeline.ssis.ssi_columns import SSI_FIELDS
 from node.pipeline.tables.meanings import SIDES
 
 _BYTES_MAX: Final = DelimitedLimits().bytes_max
-_TOP_BYTES: Final = 200_000
+_TOP_CHARACTERS: Final = 200_000
+_TABLE_SUFFIXES: Final = (".csv", ".tsv")
 _ROWS_MAX: Final = 1_000_000  # a list of securities may be long
 _ROWS_JUDGED: Final = 500
 _STANDARD: Final = re.compile(r"\{1:F|:16R:GENL|urn:iso:std:iso:20022|<SctiesTradConf")
 _QUANTITY_WORDS: Final = {"quantity", "qty", "shares", "units", "nominal"}
-_SSI_KEYS: Final = ("currency", "security", "since")
 _DATE: Final = re.compile(r"\d{1,4}[-/.年]\w{1,3}[-/.月]\d{1,4}|20\d{6}")
 
 
@@ -58,6 +54,7 @@ class FileKind(Term):
     SSIS = "ssis"
     SECURITIES = "securities"
     ACCOUNTS = "accounts"
+    COUNTERPARTIES = "counterparties"
     TOLERANCES = "tolerances"
     ANSWERS = "answers"
     UNUSED = "unused"
@@ -69,9 +66,21 @@ _MEANINGS: Final = {
     FileKind.SSIS: "standing settlement instructions",
     FileKind.SECURITIES: "",
     FileKind.ACCOUNTS: "a broker's account numbers for its clients' funds",
+    FileKind.COUNTERPARTIES: "the firm's codes for its counterparties, with their BICs or LEIs",
     FileKind.TOLERANCES: "",
     FileKind.UNUSED: "not needed",
 }
+
+
+class Placement(NamedTuple):
+    """A file's use; None if its content does not decide that. reason: why not.
+
+    is_needed: it seems to be a list, so no draft is ready without an answer.
+    """
+
+    kind: FileKind | None = None
+    reason: str = ""
+    is_needed: bool = False
 
 
 class HandoverFolder:
@@ -89,32 +98,43 @@ class HandoverFolder:
     def sort(self, folder: Path, named: Collection[Path], *, has_field_list: bool) -> None:
         """Decide each file's use. named: the files and folders that options name, which are left to them."""
         taken = {one.resolve() for one in named} - {folder.resolve(), *folder.resolve().parents}
-        judged = dict[Path, FileKind | None]()
+        placed = dict[Path, Placement]()
         for file in _list_files(folder):
             if taken.isdisjoint((file.resolve(), *file.resolve().parents)):
                 name = file.relative_to(folder).as_posix()
                 for path, shown in self._split_workbook(file, name):
                     self.names[path] = shown
-                    judged[path] = classify_file(path, self._role)
+                    placed[path] = classify_file(path, self._role, self._questions.charset)
+        judged = {path: one.kind for path, one in placed.items()}
         judged |= dict.fromkeys(_list_same_feed(judged), FileKind.SAMPLES)
         # The firm's answers come first, since one of them may place another file.
+        charset = self._questions.charset
         for path in (one for one, kind in judged.items() if kind is FileKind.ANSWERS):
             self._questions.read_answers(path.read_bytes(), str(path))
+        if charset != self._questions.charset:
+            self.names.clear()
+            self.sort(folder, named, has_field_list=has_field_list)
+            return
         for path, kind in judged.items():
             is_record = kind is None and has_field_list and FileKind.SAMPLES not in judged.values()
-            if (decided := self._ask(path, FileKind.SAMPLES if is_record else kind)) is None:
+            if (
+                decided := self._ask(
+                    path, placed[path]._replace(kind=FileKind.SAMPLES if is_record else kind)
+                )
+            ) is None:
                 self.unplaced.append(path)
             else:
                 self.files[decided].append(path)
 
-    def _ask(self, path: Path, kind: FileKind | None) -> FileKind | None:
-        key = f"files.use:{self.names[path]}"
+    def _ask(self, path: Path, placed: Placement) -> FileKind | None:
+        key, kind = f"files.use:{self.names[path]}", placed.kind
         if kind is not None and not self._questions.get_answer(key):
             return kind
         other = FileKind.FUNDS if self._role is Role.BROKER else FileKind.ACCOUNTS
         choices = {one.value: text for one, text in _MEANINGS.items() if one is not other}
-        text, evidence = f"What is the file {self.names[path]}?", "Until this is answered, it is not used."
-        question = FirmQuestion(key, text, evidence, FileKind.UNUSED.value, choices, is_required=False)
+        text = f"What is the file {self.names[path]}?" + (f" {placed.reason}" if placed.is_needed else "")
+        evidence = f"{placed.reason} Until this is answered, it is not used.".strip()
+        question = FirmQuestion(key, text, evidence, "", choices, is_required=placed.is_needed)
         return FileKind(answer) if (answer := self._questions.ask(question)) else kind
 
     def _split_workbook(self, file: Path, name: str) -> Iterator[tuple[Path, str]]:
@@ -122,8 +142,10 @@ class HandoverFolder:
         if file.stat().st_size > _BYTES_MAX:
             yield file, name
             return
-        grids = _read_grids(raw := file.read_bytes())
-        others = grids[0].other_sheets if grids and is_workbook(raw) else ()
+        raw, grids = file.read_bytes(), list[Grid]()
+        with suppress(FileRejectedError):  # `classify_file` names the cause
+            grids = _read_grids(raw) if is_workbook(raw) else []
+        others = grids[0].other_sheets if grids else ()
         has_trades = bool(others) and _has_trades(grids[0])
         if not others or has_trades:
             yield file, name
@@ -133,37 +155,45 @@ class HandoverFolder:
         with open_workbook(raw, layout.limits.bytes_max) as book:
             for sheet in book.sheets:
                 if sheet.name in others or (sheet.name == grids[0].sheet and not has_trades):
-                    (folder := self._scratch / str(len(self.names))).mkdir()
+                    (folder := self._scratch / str(len(self.names))).mkdir(exist_ok=True)
                     path = folder / re.sub(r"[/\0]", "_", f"{file.name} [{sheet.name}]")
                     write_private(path, _write_sheet(Grid(read_sheet(book, sheet, layout), sheet.name), name))
                     yield path, f"{name} [{sheet.name}]"
 
 
-def classify_file(path: Path, role: Role) -> FileKind | None:
-    """Return the use that a file's content shows; None if it shows none. role: of the file's firm."""
+def classify_file(path: Path, role: Role, charset: str) -> Placement:
+    """Return the use that a file's content shows. role, charset: of the file's firm."""
     try:
         raw = read_client_file(path)
-    except YakujoError:
-        return None
-    text = "" if is_workbook(raw) else _decode_top(raw)
+    except YakujoError as error:
+        return Placement(None, f"It cannot be read: {error}.")
+    text = "" if is_workbook(raw) else decode_text(raw, charset, is_strict=False).strip()[:_TOP_CHARACTERS]
     if raw.startswith(b"8=FIX") or _STANDARD.search(text):
-        return FileKind.SAMPLES
+        return Placement(FileKind.SAMPLES)
     if text.startswith(("{", "[", "<")):
-        return FileKind.SAMPLES if _is_trade_document(text) else None
-    grids = _read_grids(raw)
-    if not grids or not grids[0].rows:
-        return None
-    if any({"key", "answer"} <= {one.text.casefold() for one in row.cells} for row in grids[0].rows[:2]):
-        return FileKind.ANSWERS
-    if is_tolerance_list(path):
-        return FileKind.TOLERANCES
-    return FileKind.SAMPLES if _has_trades(grids[0]) else _classify_list(raw, grids[0], role)
+        return (
+            Placement(FileKind.SAMPLES) if _is_trade_document(text) else Placement(None, "It has no trades.")
+        )
+    try:
+        grid = _read_grids(raw := to_unicode(raw, charset))[0]
+    except FileRejectedError as error:
+        return Placement(None, error.problems[0].text, is_needed=path.suffix.lower() in _TABLE_SUFFIXES)
+    if not grid.rows:
+        return Placement(None, "It is empty.")
+    if any({"key", "answer"} <= {one.text.casefold() for one in row.cells} for row in grid.rows[:2]):
+        return Placement(FileKind.ANSWERS)
+    if is_tolerance_list(path, charset):
+        return Placement(FileKind.TOLERANCES)
+    return Placement(FileKind.SAMPLES) if _has_trades(grid) else _place_list(raw, grid, role)
 
 
-def _decode_top(raw: bytes) -> str:
-    """Decode a file's top up to the end of a line, so that no character or document is cut."""
-    end = raw.find(b"\n", _TOP_BYTES)
-    return detect_encoding(raw if end < 0 else raw[:end])[1].strip()
+def _place_list(raw: bytes, grid: Grid, role: Role) -> Placement:
+    reasons = ListTrial(raw, _list_columns(grid), role).list_reasons()
+    if len(fitting := [name for name, reason in reasons.items() if not reason]) == 1:
+        return Placement(FileKind(fitting[0]))
+    if fitting:
+        return Placement(None, f"It can be read as {' and as '.join(fitting)}.", is_needed=True)
+    return Placement(None, " ".join(f"Not {name}: {reason}." for name, reason in reasons.items()))
 
 
 def _list_same_feed(judged: Mapping[Path, FileKind | None]) -> list[Path]:
@@ -201,43 +231,8 @@ def _has_trades(grid: Grid) -> bool:
         ):
             return True
     columns = _list_columns(grid)
-    has_sides = any(_is_mostly(one, lambda text: text.upper() in SIDES) for one in columns)
-    return has_sides and any(_is_mostly(one, _DATE.match) for one in columns)
-
-
-def _classify_list(raw: bytes, grid: Grid, role: Role) -> FileKind | None:
-    columns, ssi = _list_columns(grid), _find_fields(raw, "ssis")
-    has_places = any(_is_mostly(one, lambda text: is_bic(text) and find_depository(text)) for one in columns)
-    # A vendor's list of securities may name their depositories, but no bank or account.
-    has_isins = any(_is_mostly(one, is_isin) for one in columns)
-    has_bank = bool(ssi.keys() & {"agent", "participant", "custodian", "safekeeping"})
-    if ssi.keys() & {"agent", "participant"} or (
-        (has_places or "place" in ssi) and (has_bank or not has_isins)
-    ):
-        return FileKind.SSIS
-    # Without an agent or a place, a manager's list only says where each fund has its account in a market.
-    if has_bank and "market" in ssi:
-        if role is Role.BROKER or "account" not in ssi:
-            return FileKind.SSIS
-        # Beside a market, a currency or a date restricts the account, as only an SSI can.
-        codes = ssi["account"].values
-        is_domicile = len(set(codes)) == len(codes) and re.search("(?i)country|国", ssi["market"].name)
-        return FileKind.FUNDS if is_domicile or ssi.keys().isdisjoint(_SSI_KEYS) else FileKind.SSIS
-    if role is Role.BROKER:
-        if len(columns) > 1 and _find_fields(raw, "accounts").keys() & {"alias", "fund"} and not has_isins:
-            return FileKind.ACCOUNTS
-    elif (funds := _find_fields(raw, "funds")).keys() & {"account", "safekeeping"} and any(
-        not _is_mostly(one, is_isin) for one in funds.values()
-    ):
-        return FileKind.FUNDS
-    return FileKind.SECURITIES if has_isins else None
-
-
-def _find_fields(raw: bytes, kind: str) -> dict[str, SampleColumn]:
-    """Return the filled columns that one kind of list would read, or between which it must choose."""
-    table = recognise_list(raw, {"ssis": SSI_FIELDS, "funds": FUND_FIELDS, "accounts": ACCOUNT_FIELDS}[kind])
-    found = {field: one for one, field in table.columns if field not in ("", IGNORED) and any(one.values)}
-    return found | {one.field: one.column for one in table.rivals}
+    has_sides = any(is_mostly(one, lambda text: text.upper() in SIDES) for one in columns)
+    return has_sides and any(is_mostly(one, _DATE.match) for one in columns)
 
 
 def _list_files(folder: Path) -> list[Path]:
@@ -255,9 +250,7 @@ def _list_files(folder: Path) -> list[Path]:
 
 
 def _read_grids(raw: bytes) -> list[Grid]:
-    with suppress(FileRejectedError):
-        return read_grids(raw, bytes_max=max(len(raw), _BYTES_MAX), rows_max=_ROWS_MAX)
-    return []
+    return read_grids(raw, bytes_max=max(len(raw), _BYTES_MAX), rows_max=_ROWS_MAX)
 
 
 def _write_sheet(grid: Grid, name: str) -> bytes:
@@ -282,10 +275,6 @@ def _list_columns(grid: Grid) -> list[SampleColumn]:
     rows = [[cell.text for cell in row.cells] for row in grid.rows[:_ROWS_JUDGED]]
     full = [row for row in rows if sum(map(bool, row)) > 1] or rows
     return build_columns(full[0], full[1:] or full)
-
-
-def _is_mostly(column: SampleColumn, test: Callable[[str], object]) -> bool:
-    return 2 * measure_share(column, test) > 1
 
 
 def _is_quantity(name: str) -> bool:

@@ -8,6 +8,8 @@ from typing import Final
 from adapters.formats.delimited.column_names import normalize_name
 from adapters.formats.delimited.recogniser import IGNORED
 from adapters.layout import SampleColumn
+from node.consortium.setup.cards import SetupError
+from node.core.base.list_files import read_list_file
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 
 Choices = list[tuple[str, str]]
@@ -30,6 +32,11 @@ class ListQuestions:
     ) -> None:
         self._questions, self._kind, self._options, self._fields = questions, kind, [*options], fields
         self._unused, self.is_open = list(self._options), False
+        self.charset = questions.charset
+
+    def read_file(self, path: Path) -> bytes:
+        """Read a list in the firm's character set. Raises SetupError."""
+        return read_list_file(path, SetupError, self.charset)
 
     def list_choices(self, columns: Sequence[SampleColumn]) -> Choices:
         """Return the options and the earlier answers that concern one file's columns."""
@@ -72,34 +79,56 @@ class ListQuestions:
         self,
         path: Path,
         list_columns: Callable[[Choices], Sequence[tuple[SampleColumn, str]]],
-        propose: Callable[[SampleColumn], str],
+        propose: Callable[[SampleColumn], Sequence[str]],
         is_required: Callable[[SampleColumn], bool] = lambda _: True,
     ) -> Choices:
         """Return all choices for a file, after asking about each column that stays undecided.
 
         list_columns: gives each column with its field under some choices; that is empty if it is undecided.
+        propose: gives the fields for which a column has evidence, the likeliest first.
         """
         columns = [one for one, _ in list_columns([])]
         choices = self.list_choices(columns)
         for column in self.list_answered(columns):
             if not any(_is_named(column, heading) for _, heading in choices):
-                choices.append(self.ask(path, column, propose(column)))
+                choices.append(self.ask(path, column, next(iter(propose(column)), "")))
         # One answer can put another column in doubt, as a second bank does to an account.
         while undecided := [
             one
             for one, field in list_columns(choices)
             if not field and not any(_is_named(one, heading) for _, heading in choices)
         ]:
-            choices += [self.ask(path, one, propose(one), is_required=is_required(one)) for one in undecided]
+            taken = {field for _, field in list_columns(choices)}
+            proposed = _share_fields({one.place: propose(one) for one in undecided}, taken)
+            choices += [
+                self.ask(path, one, proposed[one.place], is_required=is_required(one)) for one in undecided
+            ]
         return choices
 
     def _build_key(self, column: SampleColumn) -> str:
         return f"{self._kind}.column:{column.name}"
 
 
-def propose_by_words(column: SampleColumn, patterns: Mapping[str, str]) -> str:
-    """Return the first field whose pattern occurs in a column's heading, or else IGNORED."""
-    return next((field for field, words in patterns.items() if re.search(words, column.name, re.I)), IGNORED)
+def propose_by_words(column: SampleColumn, patterns: Mapping[str, str]) -> list[str]:
+    """Propose the first field whose pattern occurs in a column's heading, if any does."""
+    return [field for field, words in patterns.items() if re.search(words, column.name, re.I)][:1]
+
+
+def _share_fields(candidates: Mapping[str, Sequence[str]], taken: set[str]) -> dict[str, str]:
+    """Propose each field for one column at most. Of two columns with equal evidence, neither gets it."""
+    found = dict[str, str]()
+    for count in sorted({len(one) for one in candidates.values()}):
+        level = {
+            place: next((one for one in fields if one == IGNORED or one not in taken), "")
+            for place, fields in candidates.items()
+            if len(fields) == count
+        }
+        wanted = [*level.values()]
+        found |= {
+            place: one if one == IGNORED or wanted.count(one) == 1 else "" for place, one in level.items()
+        }
+        taken = taken.union(wanted)
+    return found
 
 
 def _is_named(column: SampleColumn, heading: str) -> bool:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
+from adapters.charsets import UTF_8
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX
 from adapters.formats.delimited.grid import GridCell, GridRow, read_grid
 from adapters.formats.delimited.layout import DelimitedLimits
@@ -53,18 +54,20 @@ _UNKNOWN_COLUMNS_MAX: Final = 2  # a table with more is about something else
 _DIGITS_MAX: Final = 10  # on each side of the point
 
 
-def is_tolerance_list(path: Path) -> bool:
+def is_tolerance_list(path: Path, charset: str = UTF_8) -> bool:
     """Return whether a file is a table of tolerances, even if some of its rows are faulty."""
     try:
-        table = _read_table(path)
+        table = _read_table(path, charset)
     except SetupError:
         return False
     return table.is_about_tolerances(path.stem)
 
 
-def read_tolerances(path: Path, role: Role, notify: Callable[[str], None]) -> UsualTolerances:
+def read_tolerances(
+    path: Path, role: Role, notify: Callable[[str], None], charset: str = UTF_8
+) -> UsualTolerances:
     """Read a firm's list. role: the firm's. notify: gets remarks. Raises SetupError with all faults."""
-    (reader := _ListReader(role)).read(_read_table(path))
+    (reader := _ListReader(role)).read(_read_table(path, charset))
     if reader.faults:
         raise SetupError("\n".join(f"{path}: {one}" for one in [*dict.fromkeys(reader.faults)][:FAULTS_MAX]))
     if not reader.limits:
@@ -128,11 +131,11 @@ class _Table(NamedTuple):
         return next((_clean(one.text) for one in self.select(row, column)), "")
 
 
-def _read_table(path: Path) -> _Table:
+def _read_table(path: Path, charset: str) -> _Table:
     limits = DelimitedLimits()
     try:
         grid = read_grid(
-            read_list_file(path, SetupError), bytes_max=limits.bytes_max, rows_max=limits.rows_max
+            read_list_file(path, SetupError, charset), bytes_max=limits.bytes_max, rows_max=limits.rows_max
         )
     except FileRejectedError as error:
         raise SetupError(f"{path}: {'; '.join(one.text for one in error.problems)}") from error

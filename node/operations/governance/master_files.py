@@ -125,7 +125,9 @@ def _common_change(
     choices: Sequence[tuple[str, str]],
 ) -> MembersAct:
     if since is None and is_list_file(path):
-        return _of_list(path, ListSecurities, {}, "securities", read_securities(path, choices))
+        return _of_list(
+            path, ListSecurities, {}, "securities", read_securities(path, choices, merger.find_charset())
+        )
     tree = _alone(read_rules_toml(path))
     if "market" in tree:
         return _market(path, tree, since, today or current_time().date(), merger)
@@ -209,12 +211,12 @@ def build_deadlines_vote(times: str, since: datetime.date, *, at_once: bool) -> 
     return SetDeadlines(deadlines=deadlines)
 
 
-def is_own_data(path: Path, choices: Sequence[tuple[str, str]] = ()) -> bool:
+def is_own_data(path: Path, charset: str, choices: Sequence[tuple[str, str]] = ()) -> bool:
     """Return whether a file holds an institution's names or funds. Raises RulesDocumentError."""
     if not is_list_file(path):
         return not (_FUNDS | _NAMES).isdisjoint(read_rules_toml(path))
     try:
-        return bool(read_fund_list(path, AS_STATED.notify, choices=choices).tables)
+        return bool(read_fund_list(path, AS_STATED.notify, choices=choices, charset=charset).tables)
     except SetupError:
         return False
 
@@ -245,7 +247,7 @@ def _own_change(
     by = {"institution": identity.lei, "number": number}
     if is_list_file(path):
         found, accounts = (
-            read_fund_list(path, merger.notify, choices=choices),
+            read_fund_list(path, merger.notify, choices=choices, charset=merger.find_charset(identity.lei)),
             merger.index_accounts(identity.lei),
         )
         for fund in found.tables:

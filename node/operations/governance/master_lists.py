@@ -1,10 +1,14 @@
 """Read tabular lists of securities and funds into the structure of a network file."""
 
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from stdnum import lei
+
+from adapters.charsets import UTF_8
 from adapters.formats.delimited.column_names import FUND_NAMES, NAMES, rank_heading
 from adapters.formats.delimited.recogniser import ColumnField, measure_share
 from adapters.layout import SampleColumn
@@ -26,6 +30,10 @@ def _may_be_names(column: SampleColumn) -> bool:
     return rank_heading(column.name, _CODE_OR_NAME) is None or not _may_be_codes(column)
 
 
+def _has_leis(column: SampleColumn) -> bool:
+    return measure_share(column, lei.is_valid) > 0
+
+
 FUND: Final = {
     "account": ColumnField(
         f"account fundcode fundid portfoliocode {NAMES['fund/account/code']}", _may_be_codes
@@ -36,6 +44,7 @@ FUND: Final = {
 PRIVATE_FUND: Final = {
     **FUND,
     "name": ColumnField(f"name 名称 {FUND_NAMES} {_CODE_OR_NAME}", _may_be_names, meaning=lambda _: ""),
+    "lei": ColumnField("lei fundlei portfoliolei legalentityidentifier", _has_leis),
 }
 """The columns of a firm's private list. All members read the public one, so that has no names."""
 BETWEEN: Final = ";"
@@ -57,7 +66,7 @@ class MasterList(NamedTuple):
         return f"line {self.lines[int(found[1]) - 1]}{', ' if found[2] else ''}"
 
 
-def read_securities(path: Path, choices: Sequence[tuple[str, str]] = ()) -> MasterList:
+def read_securities(path: Path, choices: Sequence[tuple[str, str]] = (), charset: str = UTF_8) -> MasterList:
     """Read a list file of securities. Raises SetupError."""
     try:
         rows = read_list_rows(
@@ -66,6 +75,7 @@ def read_securities(path: Path, choices: Sequence[tuple[str, str]] = ()) -> Mast
             ("isin",),
             SetupError,
             percentages=("coupon",),
+            charset=charset,
             choices=choices,
             remedy=describe_column_option(),
         )
@@ -92,6 +102,8 @@ def read_fund_list(
     fields: Mapping[str, ColumnField] = FUND,
     choices: Sequence[tuple[str, str]] = (),
     prefix: str = "",
+    *,
+    charset: str = UTF_8,
 ) -> MasterList:
     """Read a list file of funds, joining the rows of one fund.
 
@@ -104,9 +116,19 @@ def read_fund_list(
     funds: dict[str, dict[str, Any]] = {}
     lines: dict[str, int] = {}
     remedy = describe_column_option(prefix)
-    for row in read_list_rows(
-        path, fields, ("account",), SetupError, skipped=name_skipped, choices=choices, remedy=remedy
-    ):
+    rows = read_list_rows(
+        path,
+        fields,
+        ("account",),
+        SetupError,
+        skipped=name_skipped,
+        notify=notify,
+        charset=charset,
+        choices=choices,
+        remedy=remedy,
+    )
+    _drop_shared_leis(rows)
+    for row in rows:
         stated, code = _fund(row), row.cells["account"]
         lines.setdefault(code, row.line)
         aliases = funds.setdefault(code, stated)["aliases"]
@@ -114,14 +136,24 @@ def read_fund_list(
     return MasterList(list(funds.values()), list(lines.values()))
 
 
+def _drop_shared_leis(rows: Sequence[ListRow]) -> None:
+    """Keep only the LEIs that identify one fund. The sleeves of a fund share one, as do a firm's mandates."""
+    holders = Counter(code for code, _ in {(row.cells.get("lei"), row.cells["account"]) for row in rows})
+    for _, cells in rows:
+        if holders[cells.get("lei")] > 1 or not lei.is_valid(cells.get("lei", "")):
+            cells["lei"] = ""
+
+
 def _fund(row: ListRow) -> dict[str, Any]:
     """Convert a row to a fund. `alias` holds brokers' codes for it; other columns are schemes."""
-    schemes = {"alias": AccountScheme.PROPRIETARY.value, **{name: name for name in _SCHEMES}}
+    schemes = dict.fromkeys(("alias", "lei"), AccountScheme.PROPRIETARY.value) | {
+        one: one for one in _SCHEMES
+    }
     aliases = [
         {"code": code.strip(), "scheme": scheme}
         for name, scheme in schemes.items()
-        for code in row.cells[name].split(BETWEEN)
-        if code.strip()
+        for code in row.cells.get(name, "").split(BETWEEN)
+        if code.strip() and (name != "lei" or code != row.cells["account"])
     ]
     named = {"name": row.cells["name"]} if row.cells.get("name") else {}
     return {"account": {"code": row.cells["account"]}, "aliases": aliases, **named}

@@ -21,6 +21,7 @@ from node.consortium.network.network_file import FundEntry, Institution, Network
 from node.consortium.setup.settings import ClientSettings
 from node.core.rules.rule_cures import apply_cure, read_cure
 from node.onboarding.new_client.drafts import draft_custodian
+from node.onboarding.new_client.firm_custodians import list_unconfirmed
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.sample_guests import list_stated_parties
 from node.operations.rehearsal.readiness import join_examples
@@ -36,6 +37,7 @@ class Assumptions:
 
     counterparties: by LEI, including the assumed ones. unseen: those whose settlement details are made up.
     tariffs: the unsigned rules that the rehearsal was given, by counterparty.
+    clients: those that would run. waiting: the custodians' drafts that their firms have not confirmed.
     """
 
     def __init__(self, plan: PlannedNode) -> None:
@@ -50,7 +52,9 @@ class Assumptions:
             self._read_samples()
         self.unseen = {lei for lei in self.counterparties if self._is_unseen(lei)}
         active = [one for one in plan.settings.clients if one.instructions and one.institution in plan.firms]
-        self.clients = [*active, *plan.drafts]
+        unconfirmed = list_unconfirmed(plan.folder)
+        self.waiting = [one for one in plan.drafts if one.name in unconfirmed]
+        self.clients = [*active, *(one for one in plan.drafts if one.name not in unconfirmed)]
         self.clients += self._assume_custodians()
 
     def get_other(self, broker: str | None, investor: str | None) -> str:
@@ -150,7 +154,8 @@ class Assumptions:
 
     def _assume_custodians(self) -> Iterator[ClientSettings]:
         """Yield the banks in the SSIs of each asset manager or sponsor that has no custodian yet."""
-        plan, instructing = self.plan, {one.institution for one in self.clients if one.instructions}
+        plan, drafts = self.plan, (*self.clients, *self.waiting)
+        instructing = {one.institution for one in drafts if one.instructions or one.instructs_itself}
         for lei, firm in plan.firms.items():
             if lei in instructing or lei in plan.remote or plan.current.guests.get(lei):
                 continue

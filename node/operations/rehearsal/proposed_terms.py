@@ -91,9 +91,10 @@ def _list_default_tolerances(
 ) -> tuple[RoundingTolerance, ...]:
     """Return the tolerances of two firms that state no limits."""
     rules, tolerances = assumed.get_planned_rules(lei), [*seen.tolerances]
-    for trade in run.trades.get(lei, ()):
-        if trade.result and not trade.is_made_up:
-            tolerances += build_price_term(trade.result, trade.currency, rules)
+    real = [
+        (one.result, one.currency) for one in run.trades.get(lei, ()) if one.result and not one.is_made_up
+    ]
+    tolerances += build_price_term(real, run.largest[lei], currencies, rules)
     # Two calculations, by both firms or by one and the tariff, will round apart one day.
     if (run.may_state_amounts(lei) or rules.commission is not None) and lei in assumed.plan.firms:
         tolerances += build_rounding_term(rules, currencies, with_fees=True, seen=seen.tolerances)

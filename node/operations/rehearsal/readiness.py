@@ -137,6 +137,7 @@ class Readiness:
 
     terms: proposed, by the counterparty's LEI. signatures: those that no signing request asks for.
     rejected: the number of the firm's rejected messages. accepted: of its trades with an accepted one.
+    further: the obstacles of custodians that would not be activated yet.
     """
 
     report: FirmReport
@@ -146,6 +147,7 @@ class Readiness:
     instructions: list[Specimen]
     rejected: int
     accepted: int
+    further: list[str]
 
 
 def add_tallies(tallies: Iterable[RehearsalCounts]) -> RehearsalCounts:

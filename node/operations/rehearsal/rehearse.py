@@ -5,6 +5,7 @@ from typing import Final
 
 from canonical.message import Kind, Role
 from canonical.rules import Rules
+from node.consortium.setup.settings import ClientSettings
 from node.core.rules.rounding_term import describe_loss
 from node.core.rules.rule_cures import (
     RuleCure,
@@ -38,8 +39,8 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     """Rehearse in temporary stores. client: the draft whose instructions come first. Raises YakujoError."""
     firm, assumed, samples = plan.firm, Assumptions(plan), Samples(plan)
 
-    def run_samples(rules: Mapping[str, Rules]) -> SampleRun:
-        with plan.run(assumed.clients, assumed.build_network(rules)) as run:
+    def run_samples(rules: Mapping[str, Rules], *further: ClientSettings) -> SampleRun:
+        with plan.run([*assumed.clients, *further], assumed.build_network(rules)) as run:
             (found := SampleRun(assumed, RehearsalStage(plan, run), rules)).play(samples, progress, client)
         return found
 
@@ -83,10 +84,29 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     )
     found = (*report.missing_accounts, *_list_obstacles(assumed, today, cured, played), *report.unknown_marks)
     obstacles = [*dict.fromkeys((*(one.obstacle for one in choices.values() if one.obstacle), *found))]
-    accepted = sum(not one.is_rejected for trades in today.trades.values() for one in trades)
     proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
-    signatures = [*_check_relationships(plan)]
-    return Readiness(report, proposed, obstacles, signatures, today.instructions, today.rejected, accepted)
+    # What a further bank would need is outside the rate, since that bank is not activated.
+    later = run_samples(changed, *assumed.waiting) if assumed.waiting else today
+    return Readiness(
+        *(
+            report,
+            proposed,
+            obstacles,
+            [*_check_relationships(plan)],
+            today.instructions or later.instructions,
+        ),
+        rejected=today.rejected,
+        accepted=sum(not one.is_rejected for trades in today.trades.values() for one in trades),
+        further=[*_list_further_needs(assumed, later, cured)] if assumed.waiting else [],
+    )
+
+
+def _list_further_needs(assumed: Assumptions, later: SampleRun, cured: SampleRun) -> Iterator[str]:
+    """Yield the obstacles that only the unconfirmed custodians would raise. later: the run with them."""
+    yield from (one for one in later.obstacles if one not in cured.obstacles)
+    for lei, funds in later.without_account.items():
+        if further := [one for one in funds if one not in cured.without_account[lei]]:
+            yield describe_missing_accounts(assumed.get_name(lei), further)
 
 
 def _apply(assumed: Assumptions, lei: str, cure: RuleCure) -> Rules | None:

@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Final, NamedTuple
 
 from pydantic import ValidationError
@@ -125,6 +126,7 @@ class SampleRun:
         self.stated, self.kinds = list[TradeMessage](), defaultdict[tuple[str, str], set[Kind]](set)
         self.mirrored, self.orphans, self.origins = set[str](), list[str](), list[SampleOrigin]()
         self.currencies = defaultdict[str, set[str]](set)  # of both sides' samples, by counterparty
+        self.largest = defaultdict[str, Decimal](Decimal)  # the highest quantity of a fund in them
         self.steps = dict[tuple[str, TouchCause], RuleCure | None]()
         self.without_account = defaultdict[str, list[str]](list)
         self.breaks = dict[str, str]()
@@ -216,6 +218,7 @@ class SampleRun:
                 self.kinds[one.sender, other].add(message.kind)
                 if isinstance(message, TradeMessage):
                     self.currencies[other].add(get_currency(message))
+                    self.largest[other] = max([self.largest[other], *_list_share_quantities(message)])
                 if one.sender == self._firm.lei and isinstance(message, TradeMessage):
                     self.stated.append(message)
                     self._stated_in[one.source].append(message)
@@ -402,6 +405,12 @@ class SampleRun:
             statuses = list_settlement_statuses(run.connection, self._firm.lei, first.trade)
             written.sort(key=lambda one: not any(each.reference.encode() in one[1] for each in statuses))
         return [Specimen(name, "instruction", raw.decode(errors="replace")) for name, raw in written]
+
+
+def _list_share_quantities(message: TradeMessage) -> list[Decimal]:
+    """List the quantities of a message's funds. A bond's face amounts are no measure for shares."""
+    parts = getattr(message, "funds", ()) or getattr(message, "allocations", ())
+    return [] if message.terms.bond else [one.quantity for one in parts]
 
 
 def _list_parts(result: Result) -> tuple[BlockState | FundState, ...]:

@@ -3,7 +3,6 @@
 import hashlib
 import json
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -28,6 +27,7 @@ from node.pipeline.terms.security_kind import KIND
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 from node.reporting.breaks.touches import list_touches
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trace_models import to_printable
 from node.reporting.trade_index.index import TradeIndex
 
 BATCH: Final = 100  # messages that arrive together
@@ -136,12 +136,5 @@ class RehearsalStage:
         ]
 
     def _decode(self, name: str, raw: bytes) -> str:
-        """Decode a message as UTF-8, or else in the encoding of its client's answers."""
-        with suppress(UnicodeDecodeError):
-            return raw.decode("utf-8-sig").replace("\x01", "|")
         client = next(one for one in self.run.deliveries.served.clients if one.name == name)
-        layouts = (client.mapping(one).layout for one in client.settings.reads.values())
-        for encoding in (*(str(one.get("encoding")) for one in layouts), "cp932", "cp1252"):
-            with suppress(UnicodeDecodeError, LookupError):
-                return raw.decode(encoding).replace("\x01", "|")
-        return f"({len(raw)} bytes that are not text)"
+        return to_printable(raw, client.charset)

@@ -29,6 +29,7 @@ class ImportOptions:
     headings: Mapping[str, str] = field(default_factory=dict[str, str])
     is_dry_run: bool = False
     ignored_headings: tuple[str, ...] = ()
+    charset: str = ""  # of a file that is not Unicode; by default the usual one in the network's time zone
 
 
 class ImportReport(OutputModel):
@@ -62,7 +63,8 @@ def import_securities(
     Raises SecurityListError, CrossReferenceError, OSError.
     """
     reader = SecurityListReader(known, options.market, options.headings, options.ignored_headings)
-    reader.read(path, lambda done, total: progress(40 * done // total, 100))
+    charset = options.charset or known.network.find_charset()
+    reader.read(path, charset, lambda done, total: progress(40 * done // total, 100))
     since = options.since or current_time(ZoneInfo(known.network.time_zone)).date()
     with write_cross_reference(data_folder) as stored:
         merger = ListMerger(stored, known, reader.records, since, is_dated=options.since is not None)

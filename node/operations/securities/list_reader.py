@@ -109,10 +109,10 @@ class SecurityListReader:
         self.rejected: list[str] = []
         self.notes: defaultdict[str, list[int]] = defaultdict(list)
 
-    def read(self, path: Path, progress: Progress) -> None:
+    def read(self, path: Path, charset: str, progress: Progress) -> None:
         """Read a CSV file or workbook. Raises SecurityListError, OSError."""
         try:
-            total, rows = _open_rows(path)
+            total, rows = _open_rows(path, charset)
             top = list[tuple[int, list[str]]]()
             for self._line, cells in islice(rows, _SAMPLE_ROWS):
                 top.append((self._line, cells))
@@ -348,14 +348,14 @@ def _get_type(row: Mapping[str, str]) -> str:
     return row.get("kind") or (row.get("name", "").partition(" - ")[2] if "is_etf" in row else "")
 
 
-def _open_rows(path: Path) -> tuple[int, Iterator[tuple[int, list[str]]]]:
+def _open_rows(path: Path, charset: str) -> tuple[int, Iterator[tuple[int, list[str]]]]:
     """Return the number of lines, and each row with its line. Raises FileRejectedError, ValueError."""
     if path.stat().st_size > BYTES_MAX:
         raise ValueError(f"the file has more than {BYTES_MAX:,} bytes: split it")
     if is_workbook(raw := path.read_bytes()):
         rows = read_grid(raw, bytes_max=BYTES_MAX, rows_max=ROWS_MAX).rows
         return len(rows), ((row.line, _read_cells(row.cells)) for row in rows)
-    text = decode_table(raw)
+    text = decode_table(raw, charset)
     if (total := text.count("\n") + 1) > ROWS_MAX:
         raise ValueError(f"the file has more than {ROWS_MAX:,} lines: split it")
     top = "".join(islice(split_lines(text), _TITLE_ROWS_MAX))

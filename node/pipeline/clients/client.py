@@ -55,7 +55,7 @@ from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.fingerprints import CHANGED_AT, CONTENT, STAMP, ResponseStamp, fingerprint
 from node.pipeline.clients.header_bics import check_bics
-from node.pipeline.clients.settings_files import find_fallback_folder
+from node.pipeline.clients.settings_files import find_declared_charset, find_fallback_folder
 from node.pipeline.clients.settings_files import mappings_folder as mappings_folder  # noqa: PLC0414 - also imported from here
 from node.pipeline.history.dated_names import undate_answer, undate_copy, undate_echo
 from node.pipeline.history.own_references import with_own_references
@@ -124,6 +124,12 @@ class Client:
                 writer.dialect.state = state
 
     @property
+    def charset(self) -> str:
+        """The character set of its files that are not Unicode."""
+        declared = find_declared_charset(self.settings, self._mappings.values())
+        return declared or self._network.find_charset(self.institution.lei)
+
+    @property
     def sends_trades(self) -> bool:
         """Whether the client may send trade messages, rather than only custodian responses."""
         return not all(map(self.is_custodian, self.settings.reads.values()))
@@ -173,7 +179,10 @@ class Client:
             "drop_copy": "Y" if settings.drop_copy else None,
             **self.format.choices,
         }
-        self._reader = self._codec(next(iter((*self.reads.values(), *self._outbound))))
+        first = next(iter((*self.reads.values(), *self._outbound)))
+        self._reader = self._codec(first)
+        if self.format.takes_charset:
+            self._reader = self.format.build_reader(first.message, first.layout, self.charset)
         self._guard = UnreadContentGuard(self._reader, self.reads)
 
     def _check_answers(self) -> None:

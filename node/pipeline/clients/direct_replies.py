@@ -144,6 +144,12 @@ def build_recorded_receipt(
     return DirectReply(name, client.echo(name, decoded), answer, MessageState.RECORDED)
 
 
+def build_silent_record(client: Client, source: str, text: str) -> DirectReply:
+    """Record a message that no mapping reads, and so none answers."""
+    to = build_answer_source(client, MappingResult((), (), "", None, ()), source)
+    return DirectReply("", {}, build_status_answer(to, AnswerStatus.RECEIVED, text), MessageState.RECORDED)
+
+
 def build_file_receipt(client: Client, decoded: NativeMessage, source: str, text: str) -> DirectReply:
     """Build a receipt that concerns a whole file, and none of its trades."""
     name = next(iter(client.settings.reads.values()))

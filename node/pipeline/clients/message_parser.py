@@ -44,6 +44,7 @@ from node.pipeline.clients.direct_replies import (
     build_file_receipt,
     build_recorded_receipt,
     build_rejection,
+    build_silent_record,
 )
 from node.pipeline.clients.fingerprints import STAMP, ResponseStamp
 from node.pipeline.clients.native_fields import find_native_field
@@ -242,6 +243,8 @@ class MessageParser:
         name = client.mapping_name(decoded.message) or client.mapping_name(
             decoded.message.replace("sese.026", "sese.025")
         )
+        if name is None and decoded.message in client.settings.reading.informs:
+            return [build_silent_record(client, source, _FOR_INFORMATION)]
         reject = client.format.read_reject(decoded)
         # A message without fields cannot be mapped.
         if name is None or (decoded.problems and not decoded.fields):

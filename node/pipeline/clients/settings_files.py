@@ -7,6 +7,8 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from adapters.charsets import UTF_8, find_codec
+from adapters.mapping.rules import MappingFile
 from adapters.secret_files import is_credential
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, NodeSettings
@@ -114,3 +116,12 @@ def find_fallback_folder(settings: ClientSettings) -> Path | None:
     form = settings.whole_format
     name = _SHIPPED.get(getattr(form, "begin_string", form.kind))
     return shared_folder("mappings") / name if name and Path(settings.mappings).is_absolute() else None
+
+
+def find_declared_charset(settings: ClientSettings, mappings: Iterable[MappingFile]) -> str:
+    """Return the set of a client's files that are not Unicode; empty if nothing states one.
+
+    Without `charset`, that is the first such set among its mappings.
+    """
+    written = (find_codec(settings.whole_format.written_charset(one.layout)) for one in mappings)
+    return settings.charset or next((one for one in written if one and not one.startswith(UTF_8)), "")

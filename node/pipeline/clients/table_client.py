@@ -64,7 +64,7 @@ class TableClient(Client):
         super().__init__(settings, network, provider_bic)
         self._network = network
         self._native, self._name = next(iter(settings.reads.items()))
-        self.source = TableSource.of(self.mapping(self._name))
+        self.source = replace(TableSource.of(self.mapping(self._name)), charset=self.charset)
 
     @property
     def layout_id(self) -> str:

@@ -66,9 +66,12 @@ def _find_gaps(
     if ssi.own is None:
         return
     place = get_place(ssi)
-    unmet = tuple(find_profile((), place).list_unmet_needs(ssi.own, place, bic))
+    unmet: tuple[str, ...] = tuple(find_profile((), place).list_unmet_needs(ssi.own, place, bic))
+    # Only the owner's own instruction can do without the local agent.
+    if not (ssi.own.agent or ssi.own.participant) and ssi.own.chain:
+        unmet = ("agent", *unmet)
     if unmet:
-        yield SsiGap(is_blocking=True, required_by=place or "", details=unmet)
+        yield SsiGap(is_blocking=True, required_by=place or ssi.market or "*", details=unmet)
 
     market = market_for(markets, find_ssi_country(ssi), date.max)
     if market is None:

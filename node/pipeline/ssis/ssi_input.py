@@ -77,7 +77,7 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
     if wrong := dict(_check_chain(chain, has_agent=has_agent)):
         raise SsiFieldsError(wrong, line)
 
-    is_end = not typed["place"] and not any(side.values())
+    is_end = not typed["place"] and not any((*side.values(), *chain.values()))
     # ISINs and BICs have GB, so an SSI for UK would fit no trade. A row may still end a stored SSI for UK.
     if typed["market"] == "UK" and not is_end:
         raise SsiFieldsError({"market": "UK is not a market code: write GB"}, line)
@@ -98,8 +98,9 @@ def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterato
 
     chain: the fields of CHAIN. has_agent: whether the SSI has an agent's BIC or a participant number.
     """
-    # The depository knows only its participant, so it cannot reach the parties behind a missing one.
-    if any(chain.values()) and not has_agent:
+    # A global custodian knows its own agent, so its client need not. Any other party stands behind the
+    # agent, and the depository cannot reach it without that.
+    if not has_agent and any(text for name, text in chain.items() if name != "custodian"):
         yield "agent", "a chain must begin with an agent or a participant number: add that of this market"
 
     # Parties and accounts share one format. Each text is validated alone, so that its error names its field.

@@ -6,13 +6,17 @@ file may restrict it: another column, a title, or the cell above.
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date
 from pathlib import Path
 from typing import Final
 
+from adapters.charsets import UTF_8
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
+from adapters.formats.delimited.grid import to_unicode
 from adapters.formats.delimited.recogniser import IGNORED, ColumnChoiceError
+from adapters.formats.delimited.rows import FileRejectedError
 from adapters.layout import SampleColumn
 from adapters.mapping.human_input import infer_date_order, is_ordered_date, parse_ordered_date
 from adapters.mapping.market_names import find_country
@@ -26,6 +30,7 @@ from node.core.base.list_files import (
     FAULTS_MAX,
     ListColumns,
     ListRow,
+    check_accounts,
     describe_column_option,
     read_list_file,
     read_list_rows,
@@ -62,12 +67,14 @@ class SsiListReader:
 
     find_fund: the code for a fund's code or name. since: the effective date in a file that has none.
     choices: the user's pairs of field and heading. is_broker: the firm has no funds of its own.
+    charset: of a file that is not Unicode.
     """
 
     find_fund: Callable[[str], str | None]
     since: date
     choices: Sequence[tuple[str, str]] = ()
     is_broker: bool = False
+    charset: str = UTF_8
 
     def read_details(
         self, path: Path, prefix: str = "", *, is_partial: bool = False
@@ -76,7 +83,12 @@ class SsiListReader:
 
         is_partial: another list may yet tell two SSIs for the same trades apart.
         """
-        rows = self.read_rows(path, read_list_file(path, SetupError), describe_column_option(prefix))
+        rows = self.read_rows(
+            path, read_list_file(path, SetupError, self.charset), describe_column_option(prefix)
+        )
+        accounts = ("safekeeping", *(one for one in VALUES if one.endswith("_account")))
+        if faults := [fault for row in rows for fault in check_accounts(path, row, accounts)]:
+            raise SetupError("\n".join(faults[:FAULTS_MAX]))
         for _, cells in rows:
             # A custodian in the depository's country needs no other bank there, so it is the agent itself.
             if _has_only_local_custodian(cells):
@@ -89,6 +101,8 @@ class SsiListReader:
 
     def list_columns(self, raw: bytes) -> list[tuple[SampleColumn, str]]:
         """List the filled columns, each with its field; that is empty where the user must decide."""
+        with suppress(FileRejectedError):  # reading the rows reports it
+            raw = to_unicode(raw, self.charset)
         try:
             table = recognise_list(raw, SSI_FIELDS, self._complete_choices(raw))
         except ColumnChoiceError:  # reading the rows reports it
@@ -102,6 +116,7 @@ class SsiListReader:
 
         path: names the file in errors. raw: its content. remedy: tells the user how to assign a column.
         """
+        raw = read_list_file(path, SetupError, self.charset, raw)
         choices = self._complete_choices(raw)
         try:
             table = recognise_list(raw, SSI_FIELDS, choices)
@@ -122,6 +137,7 @@ class SsiListReader:
         # table may mean less than all by a title or a blank, or have words in place of codes.
         if not is_own:
             faults += (*self._check_titles(table), *_check_blanks(rows), *self._check_words(rows))
+        faults += _check_sections(table, rows)
         faults += _check_global_custodian(table, rows)
 
         has_dates = any(field == "since" and any(column.values) for column, field in table.columns)
@@ -453,6 +469,15 @@ def _has_text_without_key(column: SampleColumn, key: str, values: Mapping[str, S
         if not any(cells[at] for cells in key_columns):
             return True
     return False
+
+
+def _check_sections(table: ListColumns, rows: Sequence[ListRow]) -> Iterator[str]:
+    """Yield an error for each title between the rows that may give a key to those below it."""
+    for line, text in table.remarks.items():
+        below = next((row.cells for row in rows if row.line > line), None)
+        keys = {field for _, field in table.columns}.intersection((*KEYS, "fund_name"))
+        if below is not None and (not keys or not all(below[key] for key in keys - {"security", "currency"})):
+            yield f'line {line}: "{text}" may restrict the rows below it: state it in each, or delete it'
 
 
 def _check_blanks(rows: Sequence[ListRow]) -> Iterator[str]:

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
+from adapters.mapping.human_input import is_damaged_code
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.settlement.standing_details import Keys, StandingDetail
 from node.consortium.network_state.state import NetworkState
@@ -236,9 +237,11 @@ def _merge_cell(cell: str, old: str, normalize: Callable[[str], str]) -> str:
 
 
 def is_altered(before: str, after: str) -> bool:
-    """Return whether a code has lost its leading zeros or its digits after the 15th, or has become a date."""
-    if not (before and after) or before == after:
+    """Return whether a code has lost its leading zeros or its last digits, or become a number or date."""
+    if not after or before == after:
         return False
+    if not before or is_damaged_code(after):
+        return is_damaged_code(after) and not is_damaged_code(before)
     digits = before.lstrip("0")
     is_number = before.isdecimal() and after in (digits, digits[:15].ljust(len(digits), "0"))
     return is_number or bool(_DATE.fullmatch(after) and not _DATE.fullmatch(before))

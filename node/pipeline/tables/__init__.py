@@ -17,6 +17,7 @@ The meaning of each column:
     amounts, action_codes              infer amounts from their sums, and codes from a sample
     column_doubts                      finds the meanings that are not proved
     units, currencies                  settle each column's unit, and each row's currency
+    date_orders                        checks the order of day and month against the file's own dates
     quantity_signs                     asks what a negative quantity means
     notes, terms                       what the text around the table states, and the terms of the whole file
 

@@ -44,6 +44,7 @@ from node.pipeline.tables.column_guess import (
     states_side,
 )
 from node.pipeline.tables.contract import RowKey, TableContract
+from node.pipeline.tables.date_orders import list_unlikely_orders
 from node.pipeline.tables.declarations import declare_columns, name_column
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.master_data import MasterDataLookup
@@ -429,7 +430,7 @@ class Layout:
             order: partial(read_date, order=order, uploaded=self.uploaded)
             for order in (MONTH_FIRST, DAY_FIRST, YEAR_FIRST)
         }
-        return self._ask_notation("date_order", texts, readers)
+        return self._ask_notation("date_order", texts, readers, list_unlikely_orders(texts, self.uploaded))
 
     def _ask_notation(
         self,

@@ -21,6 +21,7 @@ from canonical.security import SecurityKind
 from canonical.trade import Terms
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.directory import CODE_LENGTHS
 from node.consortium.securities.markets import JAPAN
 from node.consortium.securities.record import LOCAL, stem_name
 from node.consortium.securities.resolver import ISIN, StatedCode, StatedFacts, resolve_security
@@ -39,6 +40,7 @@ _TICKER_AND_NAME: Final = (
     re.compile(r"(?P<code>[A-Z./]{1,6}) (?:- )?(?P<name>.{1,100})"),
     re.compile(r"(?P<name>.{1,100}) \((?P<code>[A-Z./]{1,6})\)"),
 )
+_WITHOUT_ZEROS = re.compile(r"[0-9]{6,8}")
 _ISIN_FORM: Final = re.compile(r"[A-Z]{2}[0-9A-Z]{8,10}[0-9]")  # also a mistyped one
 _VENDOR_SUFFIX: Final = re.compile(r"(?:[.\- ]?(?:T|JP|JT|TYO|TSE|OS))?(?: equity)?", re.IGNORECASE)
 _LEGAL_FORM: Final = re.compile(
@@ -80,6 +82,7 @@ class MasterDataLookup:
         directory = self.directory = MasterDataIndex(source).for_firm(institution)
         network = directory.network
         self.own = network.by_lei[institution]
+        self.charset = network.find_charset(institution)  # of its uploads
         self.partners = tuple(sorted(directory.list_counterparties(institution), key=lambda one: one.name))
         self._securities = directory.securities
         self._network = network
@@ -180,8 +183,8 @@ class MasterDataLookup:
             return code, ""
         if _ISIN_FORM.fullmatch(code.code):
             return StatedCode(ISIN, code.code), ""
-        if scheme := detect_scheme(code.code):
-            return StatedCode(scheme, code.code), ""
+        if scheme := detect_scheme(whole := self._restore_zeros(code.code)):
+            return StatedCode(scheme, whole), ""
         for found in filter(None, (pattern.fullmatch(plain) for pattern in _CODE_AND_NAME)):
             own, name = found["code"].upper(), found["name"] or ""
             if securities.accepts(own) or securities.list_candidates(own, facts.day):
@@ -192,6 +195,13 @@ class MasterDataLookup:
             if any(one.isin == named for one in securities.list_candidates(found["code"], facts.day)):
                 return StatedCode(LOCAL, found["code"]), found["name"]
         return code, ""
+
+    def _restore_zeros(self, code: str) -> str:
+        """Return the registered CUSIP or SEDOL of which a spreadsheet has left this number; else the code."""
+        lengths = CODE_LENGTHS.items() if _WITHOUT_ZEROS.fullmatch(code) else ()
+        padded = ((scheme, code.zfill(length)) for scheme, length in lengths)
+        found = [whole for scheme, whole in padded if self._securities.find_by_code(scheme, whole)]
+        return found[0] if len(found) == 1 else code
 
     def is_mistyped(self, code: StatedCode, isin: str, day: date) -> bool:
         """Tell whether a code is an invalid ISIN, or an unknown Japanese code of a security that has one."""

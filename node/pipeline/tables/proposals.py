@@ -120,6 +120,7 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
     proposed |= worded
     _apply_sums(named, proposed, doubts)
     _withdraw_false_keys(named, proposed)
+    proposed |= {column.place: IGNORED for column in named if _only_counts_funds(column, named, proposed)}
     for column in named:
         # An order's number may be either firm's, unless its heading says that it is the client's.
         if proposed[column.place] == ORDER and not names_client(column.name):
@@ -153,6 +154,18 @@ def _withdraw_false_keys(columns: Sequence[SampleColumn], proposed: dict[str, st
     ]
     for column in (*false_keys, *rivals):
         proposed[column.place] = ""
+
+
+def _only_counts_funds(key: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]) -> bool:
+    """Tell whether the only supposed key is a line number that begins anew in each trade of a day."""
+    values = {found[one.place]: one.values for one in every}
+    if found[key.place] != ALLOCATION_ID or REFERENCE in values or not _is_row_counter(key):
+        return False
+    if any(read_action_word(text) in ("amend", "cancel") for text in set(values.get(ACTION, ()))):
+        return False  # the rows may be versions of one trade
+    day = [values[one] for one in (TRADE_DATE, COUNTERPARTY) if one in values]
+    terms = [values[one] for one in (SECURITY, SIDE) if one in values]
+    return len({*zip(key.values, *day, *terms, strict=True)}) > len({*zip(key.values, *day, strict=True)})
 
 
 def _only_follows_security(key: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]) -> bool:

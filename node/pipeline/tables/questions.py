@@ -37,6 +37,7 @@ class Question:
 
     subject: the text or name that it is about. proposed: preselected; empty where the file gives no lead.
     example: cells that show the doubt, which are never saved. column: whose unit it asks for.
+    reason: the evidence for the proposal, in a question about a sample.
     """
 
     topic: str
@@ -47,6 +48,7 @@ class Question:
     example: str = ""
     evidence: str = ""
     column: int | None = None
+    reason: str = ""
 
     @property
     def key(self) -> str:

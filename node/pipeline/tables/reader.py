@@ -5,7 +5,7 @@ from typing import NamedTuple
 from zipfile import BadZipFile, ZipFile
 
 from adapters.document_tree import DocumentError
-from adapters.formats.delimited.grid import read_grids
+from adapters.formats.delimited.grid import read_grids, to_unicode
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.table import Table, find_table
 from adapters.formats.delimited.workbook import upgrade_xls
@@ -90,7 +90,8 @@ def read_table(
     if (size := _unpacked_size(file)) > unpacked_max:
         return (Finding("too_large_unpacked", values={"size": size, "limit": unpacked_max}),)
     try:
-        grids = read_grids(file, bytes_max=bytes_max, rows_max=rows_max + _OTHER_ROWS_MAX)
+        file = to_unicode(file, source.charset if source else known.charset)
+        grids = read_grids(file, bytes_max=max(len(file), bytes_max), rows_max=rows_max + _OTHER_ROWS_MAX)
     except FileRejectedError as refused:
         return tuple(_file_error(one, rows_max) for one in refused.problems)
     tables = [find_table(grid, known.fund) for grid in grids]

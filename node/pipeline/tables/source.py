@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final, Self
 
 from adapters.catalog import LAYOUTS
+from adapters.charsets import UTF_8
 from adapters.document_tree import BYTES_MAX, RECORD, DocumentError, Element
 from adapters.mapping.rules import MappingFile
 from adapters.mapping.table_rule import TableRule
@@ -17,18 +18,23 @@ DELIMITED: Final = "delimited"
 
 @dataclass(frozen=True, slots=True)
 class TableSource:
-    """A mapping's format, [layout] and [table]. For a sample, `rule` has only what is known of it so far."""
+    """A mapping's format, [layout] and [table]. For a sample, `rule` has only what is known of it so far.
+
+    charset: of the files that are not Unicode.
+    """
 
     format: str = DELIMITED
     layout: Mapping[str, Any] = field(default_factory=dict[str, Any])
     rule: TableRule = field(default_factory=TableRule)
     remarks: Mapping[str, str] = field(default_factory=dict[str, str])  # on a sample's layout, by setting
+    charset: str = UTF_8
 
     @classmethod
     def of(cls, mapping: MappingFile) -> Self:
         """Return the source of a mapping that has [table]."""
         assert mapping.table is not None
-        source = cls(mapping.format, mapping.layout, mapping.table)
+        charset = mapping.layout.get("encoding", UTF_8).removesuffix("-sig")
+        source = cls(mapping.format, mapping.layout, mapping.table, charset=charset)
         return replace(source, rule=complete_rule(source.rule, source.headings))
 
     @property
@@ -54,4 +60,6 @@ class TableSource:
             raise DocumentError(Rule.TOO_LARGE, CodedText("upload_too_large", size=len(raw), limit=BYTES_MAX))
         entry = LAYOUTS[self.format]
         assert entry.read_elements is not None
-        return entry.read_elements(raw, entry.model.model_validate({"name": RECORD, **self.layout}))
+        return entry.read_elements(
+            raw, entry.model.model_validate({"name": RECORD, **self.layout}), self.charset
+        )

@@ -23,8 +23,11 @@ from node.pipeline.trade_view.trade_ids import iter_linked_references
 
 VERSIONS_MAX: Final = 20  # earlier versions of a changed message whose references are read
 _CHANGE_MARK: Final = re.compile(
-    r"\b(?:CANC(?:ELL?(?:ED|ATION)?)?|CNCL|CXLD?|DELETED?|BUST(?:ED)?|VOID|AMD|AMEND(?:ED|MENT)?"
-    r"|CORRECT(?:ED|ION)?|REPL(?:ACE)?)\b|取消|訂正|[\x01|](?:(?:20|71|666)=[12]|150=[GH])[\x01|]",
+    rb"\b(?:CANC(?:ELL?(?:ED|ATION)?)?|CNCL|CXLD?|DELETED?|BUST(?:ED)?|VOID|AMD|AMEND(?:ED|MENT)?"
+    rb"|CORRECT(?:ED|ION)?|REPL(?:ACE)?)\b|[\x01|](?:(?:20|71|666)=[12]|150=[GH])[\x01|]|"
+    + b"|".join(
+        re.escape(word.encode(one)) for word in ("取消", "訂正") for one in ("utf-8", "cp932", "euc_jp")
+    ),
     re.IGNORECASE,
 )
 """A table's action, or a FIX transaction type, that marks a change in text that could not be parsed."""
@@ -70,11 +73,7 @@ def read_rejected_change(
 
 def list_change_rows(rows: Iterable[bytes]) -> frozenset[int]:
     """Return the numbers of the rows of an unparsed file that seem to cancel or correct a trade."""
-    return frozenset(
-        number
-        for number, row in enumerate(rows)
-        if any(_CHANGE_MARK.search(row.decode(encoding, "replace")) for encoding in ("utf-8", "cp932"))
-    )
+    return frozenset(number for number, row in enumerate(rows) if _CHANGE_MARK.search(row))
 
 
 def may_be_change(message: Mapping[str, Any]) -> bool:

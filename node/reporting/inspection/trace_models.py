@@ -1,10 +1,12 @@
 """The data models of a trace, as `yakujo trade history --json` prints them, with raw messages as text."""
 
+import re
 from collections.abc import Sequence
 from datetime import datetime
 
 from pydantic import Field
 
+from adapters.charsets import UTF_8, decode_text, find_codec
 from canonical.result import Partner, Receipt, Rejection, Result
 from canonical.submission import Submission
 from node.core.base.output_model import OutputModel
@@ -15,7 +17,8 @@ from node.reporting.inspection.user_activity import UserActivity
 EXCERPT_CHARACTERS_MAX = 2_000
 EXCERPT_LINES_MAX = 40
 _PACKED = b"PK\x03\x04"  # ZIP signature, as of workbooks
-CHARSETS = ("utf-8", "cp932")  # tried in order; cp932 rarely decodes other text
+_UNDECODED = range(0xDC80, 0xDD00)  # the surrogates that stand for unreadable bytes
+_FIX_CHARSET = re.compile(rb"\x01347=([\w-]{1,40})\x01")
 
 
 class IgnoredField(OutputModel):
@@ -141,20 +144,29 @@ class Trace(OutputModel):
     set_aside: tuple[str, ...] = ()
 
 
-def to_printable(raw: bytes) -> str:
-    """Decode bytes as text that is safe for a terminal: controls are escaped, and SOH is a bar."""
-    text = _decoded(raw).removeprefix("\ufeff").replace("\r\n", "\n").replace("\x01", "|")
-    return "".join(c if c.isprintable() or c == "\n" else f"\\x{ord(c):02x}" for c in text)
+def to_printable(raw: bytes, charset: str = UTF_8) -> str:
+    """Decode bytes as text that is safe for a terminal: controls are escaped, and SOH is a bar.
+
+    charset: the client's, for a message that neither is Unicode nor names its own.
+    """
+    named = _FIX_CHARSET.search(raw)
+    text = decode_text(raw, (named and find_codec(named[1].decode())) or charset, is_strict=False)
+    text = text.replace("\r\n", "\n").replace("\x01", "|")
+    return "".join(c if c.isprintable() or c == "\n" else _escape(ord(c)) for c in text)
 
 
-def excerpt(raw: bytes, words: Sequence[str] = ()) -> tuple[str, bool]:
+def _escape(code: int) -> str:
+    return f"\\x{code & 0xFF if code in _UNDECODED else code:02x}"
+
+
+def excerpt(raw: bytes, words: Sequence[str] = (), charset: str = UTF_8) -> tuple[str, bool]:
     """Return a printable excerpt of a raw message, and whether it is complete.
 
     Of a long file, show the first line and the lines that contain one of `words`.
     """
     if raw.startswith(_PACKED):
         return f"({len(raw):,} bytes, packed)", False
-    lines = to_printable(raw[: 4 * 1024 * 1024]).splitlines()
+    lines = to_printable(raw[: raw.find(b"\n", 4 * 1024 * 1024) + 1 or None], charset).splitlines()
     shown = lines
     if len(lines) > EXCERPT_LINES_MAX:
         meant = [line for line in lines[1:] if any(word in line for word in words)]
@@ -162,12 +174,3 @@ def excerpt(raw: bytes, words: Sequence[str] = ()) -> tuple[str, bool]:
     text = "\n".join(shown)
     whole = shown == lines and len(text) <= EXCERPT_CHARACTERS_MAX
     return text if len(text) <= EXCERPT_CHARACTERS_MAX else text[:EXCERPT_CHARACTERS_MAX] + " …", whole
-
-
-def _decoded(raw: bytes) -> str:
-    for charset in CHARSETS:
-        try:
-            return raw.decode(charset)
-        except UnicodeDecodeError:
-            continue
-    return raw.decode("utf-8", "backslashreplace")

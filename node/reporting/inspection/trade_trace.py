@@ -7,8 +7,10 @@ or "position:34" (an entry). Messages that never reached the ledger are found by
 import re
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
+from adapters.errors import YakujoError
 from canonical.amounts import plain
 from canonical.result import Receipt, Rejection, Result, TradeStatus
 from canonical.settlement.identifiers import uti_of
@@ -21,6 +23,7 @@ from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_f
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.action_origins import describe_action_origin
+from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.stored_upload import digest_upload_file, extract_sent_file
 from node.pipeline.clients.unapplied_messages import list_file_progress
 from node.pipeline.contracts.matching_status import ContractWait, find_matching_wait
@@ -275,7 +278,7 @@ def _unopened(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[T
     """Find by digest the raw messages that are unread, or were rejected before parsing."""
     query = f"{_ARRIVAL} WHERE state <> 'ordered' AND digest = ? ORDER BY id"
     statement = declare(query, "raw", text=1)
-    return tuple(_arrived(row, words) for row in fetch_all(view.connection, statement, source))
+    return tuple(_arrived(view, row, words) for row in fetch_all(view.connection, statement, source))
 
 
 def _unordered(
@@ -306,7 +309,7 @@ def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[T
     """Return the raw messages in which a source arrived: one per client that sent it."""
     query = f"{_ARRIVAL} JOIN submission ON raw.id = raw WHERE source = ? ORDER BY raw.id"
     statement = declare(query, "raw submission", text=1)
-    found = (_arrived(row, words) for row in fetch_all(view.connection, statement, source))
+    found = (_arrived(view, row, words) for row in fetch_all(view.connection, statement, source))
     return tuple(
         one.model_copy(
             update={"state": read_message_state(view.connection, source, one.client, one.id, one.state)}
@@ -315,9 +318,9 @@ def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[T
     )
 
 
-def _arrived(row: Any, words: tuple[str, ...]) -> TracedArrival:
+def _arrived(view: StoreReader, row: Any, words: tuple[str, ...]) -> TracedArrival:
     raw = extract_sent_file(row[6])
-    text, whole = excerpt(raw, words)
+    text, whole = excerpt(raw, words, _find_charset(view, row[1], raw))
     return TracedArrival(
         id=row[0],
         client=row[1],
@@ -369,7 +372,7 @@ def _deliveries(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple
 
 
 def _delivered(view: StoreReader, row: Any, words: tuple[str, ...]) -> TracedDelivery:
-    text, whole = excerpt(row[6], words)
+    text, whole = excerpt(row[6], words, _find_charset(view, row[1], row[6]))
     return TracedDelivery(
         id=row[0],
         client=row[1],
@@ -405,3 +408,12 @@ def iter_raw_files(view: StoreReader, found: Trace) -> Iterator[tuple[str, bytes
     for delivery in (d for message in found.messages for d in message.deliveries):
         if (keys := delivery_table.find(view.connection, delivery.id)) is not None:
             yield f"delivery-{delivery.id}", delivery_table.read_content(view.connection, keys.number)[2]
+
+
+def _find_charset(view: StoreReader, name: str, raw: bytes) -> str:
+    """Return the character set of a client, or of the firm whose staff have this name as a client."""
+    network = view.network_state.now
+    for settings in (one for one in view.settings.clients if one.name == name and not raw.isascii()):
+        with suppress(YakujoError):  # the trace is complete without it
+            return build_client(settings, network, view.settings.provider_bic).charset
+    return network.find_charset(next((lei for lei in network.by_lei if lei in name), ""))

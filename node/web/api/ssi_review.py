@@ -86,6 +86,7 @@ class SsiReviewer:
         self._owner = view.network_state.public.sponsors.get(lei, lei)  # of the instructions
         self.current = list_ssis(view.connection, lei)
         self.funds = SsiFunds(view.network_state, lei)
+        self.charset = view.network_state.now.find_charset(self._owner)
         self._before = SsiBook(self.current)
 
     def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] | None = None) -> MergedSsis:

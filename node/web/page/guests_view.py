@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import date
 from functools import partial
 from http import HTTPStatus
+from pathlib import Path
 from typing import Final
 from zoneinfo import ZoneInfo
 
@@ -17,7 +18,7 @@ from canonical.identifiers import FundAccount
 from canonical.message import Role
 from node.consortium.network.guest import GUESTS_MAX, Guest, format_stated_party
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import FAULTS_MAX, ListRow
+from node.core.base.list_files import FAULTS_MAX, ListRow, read_list_file
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import format_code
@@ -162,9 +163,11 @@ class GuestPages:
         sponsor, say = reader.rights.institution, get_translator(reader.language)
         try:
             known = view.network_state.guests.of_sponsor(sponsor)
-            found = read_guest_file(
-                sponsor, file.file or "-", file.content, known, today=self._today, say=say
+            name = file.file or "-"
+            raw = read_list_file(
+                Path(name), SetupError, view.network_state.now.find_charset(sponsor), file.content
             )
+            found = read_guest_file(sponsor, name, raw, known, today=self._today, say=say)
         except SetupError as error:
             return _show_list(view, reader, {}, str(error).splitlines())
         lines, requests = list(found), list(found.values())

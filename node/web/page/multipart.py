@@ -1,16 +1,14 @@
 """Parse multipart/form-data requests (RFC 7578) into form fields and an uploaded file."""
 
 from collections.abc import Iterator, Mapping
-from email.message import Message
-from email.parser import BytesHeaderParser
-from email.policy import HTTP
 from typing import NamedTuple
+
+import multipart  # type: ignore[import-untyped]  # one module, which cannot be marked as typed
 
 from adapters.links.http.call import HttpRequest
 
 MULTIPART = "multipart/form-data"
 FIELDS_MAX = 20
-HEADER_BYTES_MAX = 2_048  # per field: parsing time grows faster than header length
 
 
 class MultipartField(NamedTuple):
@@ -22,26 +20,25 @@ class MultipartField(NamedTuple):
 
 
 def parse_text_fields(call: HttpRequest) -> Mapping[str, str]:
-    """Return a multipart form's plain fields. Raises ValueError if they are not UTF-8."""
+    """Return a multipart form's plain fields. Raises ValueError if they or the form are malformed."""
     return {part.name: part.content.decode() for part in _parts(call) if part.file is None}
 
 
 def find_uploaded_file(call: HttpRequest) -> MultipartField | None:
     """Return the first non-empty file of a multipart form, if any."""
-    return next((part for part in _parts(call) if part.file and part.content), None)
+    return next(iter([part for part in _parts(call) if part.file and part.content]), None)
 
 
 def _parts(call: HttpRequest) -> Iterator[MultipartField]:
-    header = Message()
-    header["Content-Type"] = call.headers.get("Content-Type", "")
-    boundary = header.get_boundary()
-    if header.get_content_type() != MULTIPART or not boundary:
+    kind, options = multipart.parse_options_header(call.headers.get("Content-Type", ""))
+    if kind != MULTIPART:
         return
-    _, *pieces = (b"\r\n" + call.body).split(f"\r\n--{boundary}".encode(), FIELDS_MAX)
-    for piece in pieces:
-        head, found, content = piece.removeprefix(b"\r\n").partition(b"\r\n\r\n")
-        if found and len(head) <= HEADER_BYTES_MAX:
-            headers = BytesHeaderParser(policy=HTTP).parsebytes(head)
-            disposition = headers["Content-Disposition"]
-            if disposition is not None and "name" in disposition.params:
-                yield MultipartField(disposition.params["name"], disposition.params.get("filename"), content)
+    name, file, pieces = "", None, list[bytes]()
+    with multipart.PushMultipartParser(options.get("boundary", ""), max_segment_count=FIELDS_MAX) as parser:
+        for event in parser.parse(call.body):
+            if isinstance(event, multipart.MultipartSegment):
+                name, file, pieces = event.name or "", event.filename, []
+            elif event is None:
+                yield MultipartField(name, file, b"".join(pieces))
+            else:
+                pieces.append(bytes(event))

@@ -250,7 +250,7 @@ def _review_file(
     reviewer: SsiReviewer, file: MultipartField, choices: Sequence[tuple[str, str]], today: date
 ) -> ViewResult:
     """Review a file, with a form that assigns its columns."""
-    lists = SsiListReader(reviewer.funds.identify, today, choices, reviewer.funds.is_broker)
+    lists = SsiListReader(reviewer.funds.identify, today, choices, reviewer.funds.is_broker, reviewer.charset)
     filled, result = lists.list_columns(file.content), _review_rows(reviewer, file, lists)
     values = {
         "columns": filled,

@@ -17,8 +17,9 @@ from itertools import pairwise
 from typing import Final
 
 from adapters.bounded_problem import build_problem
+from adapters.charsets import UTF_8
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, REMARKS, plain_name
-from adapters.formats.delimited.grid import Grid, GridCell, GridRow, read_grid
+from adapters.formats.delimited.grid import Grid, GridCell, GridRow, read_grid, to_unicode
 from adapters.formats.delimited.hints import read_format
 from adapters.formats.delimited.rows import WHOLE_FILE, FileRejectedError
 from adapters.formats.delimited.table import column_letter, texts_of
@@ -95,11 +96,11 @@ class ImportedTariffs:
     unread: Sequence[str] = ()
 
 
-def import_tariffs(raw: bytes, parser: TariffParser) -> ImportedTariffs:
+def import_tariffs(raw: bytes, parser: TariffParser, charset: str = UTF_8) -> ImportedTariffs:
     """Read all tariffs of a file; none if it has any problem."""
     try:
         grid = read_grid(
-            raw,
+            to_unicode(raw, charset),
             bytes_max=FILE_BYTES_MAX,
             rows_max=ROWS_MAX + HEADER_ROWS_MAX,
             characters_max=_CELL_CHARACTERS_MAX,

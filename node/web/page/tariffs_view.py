@@ -107,7 +107,8 @@ class _Editor:
     def _import(self, content: bytes, typed: Form) -> ViewResult:
         """Replace the table by that of a file without problems. The editor's other fields stay as typed."""
         draft, rules = read_draft(typed) if typed else self._start_draft(), self.opened.rules
-        imported = import_tariffs(content, TariffParser(rules.currency))
+        charset = self.store.network_state.now.find_charset(self.reader.rights.institution)
+        imported = import_tariffs(content, TariffParser(rules.currency), charset)
         if imported.tariffs:
             rows = tabulate_tariffs(replace_tariffs(rules, imported.tariffs), self.reader.language)
             draft = replace(draft, tariffs=rows)

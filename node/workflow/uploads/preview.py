@@ -11,6 +11,7 @@ from datetime import date
 from functools import cached_property
 from typing import NamedTuple
 
+from adapters.charsets import list_read_names
 from adapters.formats.delimited.table import Table
 from canonical.encoding import canonical_bytes
 from node.pipeline.clients.staff import encode_staff_messages
@@ -105,6 +106,11 @@ class Preview:
             name=self.upload.name, told=dict(sorted(self.form.answers.items())), trades=trades
         )
         return pack_upload(head, self.upload.file)
+
+    @cached_property
+    def read_names(self) -> list[str]:
+        """Some of its texts, if they depend on the firm's character set."""
+        return list_read_names(self.upload.file, self.layout.known.charset) if self.layout else []
 
     @property
     def layout_id(self) -> str:

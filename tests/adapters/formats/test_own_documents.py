@@ -33,9 +33,10 @@ def fields(read: tuple[NativeMessage, ...]) -> list[Any]:
 @pytest.mark.parametrize("expected", ["utf-8", "cp932", "euc_jp"])
 @pytest.mark.parametrize(("kind", "text"), [("json", JSON), ("xml", XML)])
 def test_a_document_says_the_same_in_every_character_set(kind: str, text: str, encoding: str, expected: str):
-    """This holds whatever encoding the mapping expects, and without a declaration in the file."""
+    """Unicode is read whatever the mapping expects, and without a declaration in the file."""
+    own = codec(kind, encoding=expected if encoding.startswith("utf") else encoding)
     for end in ("", "\r\n", "\x1a", "\0"):
-        assert fields(codec(kind, encoding=expected).decode((text + end).encode(encoding))) == [FIELDS]
+        assert fields(own.decode((text + end).encode(encoding))) == [FIELDS]
 
 
 TRADES = [{"ref": "A1", "side": "buy", "net": "1"}, {"ref": "A2"}]
@@ -78,7 +79,7 @@ def test_few_characters_that_may_be_of_two_sets_are_not_guessed():
     raw = '{"trades": {"name": "ﾄﾖﾀｼ"}}'.encode("cp932")
     assert fields(codec("json", encoding="cp932").decode(raw)) == [{"name": "ﾄﾖﾀｼ"}]
     [message] = codec("json").decode(raw)
-    assert "may be CP932 or EUC-JP: save it as UTF-8" in message.problems[0].text
+    assert "Line 1 has a byte that is not in the character set utf-8" in message.problems[0].text
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp932", "euc_jp"])

@@ -22,10 +22,10 @@ HEADER, *ROWS_OF_FUNDS = csv.reader(io.StringIO(CLEAN))
 Table = list[list[str]]
 
 
-def read(raw: bytes) -> tuple[NativeMessage, ...]:
+def read(raw: bytes, charset: str = "") -> tuple[NativeMessage, ...]:
     """Decode a file with the sample client's codec, and drop the line numbers."""
     mapping = load_mapping(shared_folder("mappings") / "delimited" / "allocations.toml")
-    found = DelimitedSettings().codec("allocations", mapping.layout).decode(raw)
+    found = DelimitedSettings().build_reader("allocations", mapping.layout, charset).decode(raw)
     return tuple(replace(each, line=None, fields=without_lines(each.fields)) for each in found)
 
 
@@ -50,7 +50,17 @@ def saved(rows: Table, delimiter: str = ",", newline: str = "\r\n", encoding: st
 @pytest.mark.parametrize("delimiter", [",", ";", "\t", "|"])
 @pytest.mark.parametrize("newline", ["\r\n", "\n", "\r"])
 def test_any_characters_delimiter_and_line_end(encoding: str, delimiter: str, newline: str):
-    assert read(saved([HEADER, *ROWS_OF_FUNDS], delimiter, newline, encoding)) == read(CLEAN.encode("cp932"))
+    """Unicode needs no declaration, and overrules one."""
+    declared = "cp1252" if encoding.startswith("utf") else encoding
+    raw = saved([HEADER, *ROWS_OF_FUNDS], delimiter, newline, encoding)
+    assert read(raw, declared) == read(CLEAN.encode("cp932"))
+
+
+def test_a_file_in_another_set_than_the_declared_one_is_rejected_with_line_set_and_remedy():
+    [rejected] = read(CLEAN.encode("euc_jp"))
+    assert rejected.problems[0].text.startswith(
+        "Line 1 has a byte that is not in the character set cp932. Save"
+    )
 
 
 @pytest.mark.parametrize("encoding", ["cp932", "utf-8"])
@@ -174,9 +184,9 @@ def test_an_apostrophe_is_a_quote_only_around_a_whole_cell():
     assert read(raw) == read(saved(rows))
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp932"])
+@pytest.mark.parametrize("encoding", ["cp932", "utf-8-sig"])
 def test_one_damaged_character_spoils_its_own_trade(encoding: str):
-    """The rest of the file shows in which characters it is."""
+    """The declaration or the byte order mark says in which characters the rest is."""
     others = [[cell.replace("A20261120-1", "A20261120-2") for cell in row] for row in ROWS_OF_FUNDS]
     raw = saved(
         [[*HEADER, "備考"], *([*row, "午後の注文"] for row in (*ROWS_OF_FUNDS, *others))], encoding=encoding
@@ -391,5 +401,5 @@ def test_a_second_list_behind_the_last_row():
 
 
 def test_the_mark_of_utf_8_before_other_characters():
-    """Some programs write it before whatever follows."""
-    assert read(codecs.BOM_UTF8 + CLEAN.encode("cp932")) == read(CLEAN.encode("cp932"))
+    [rejected] = read(codecs.BOM_UTF8 + CLEAN.encode("cp932"))
+    assert "not in the character set utf-8" in rejected.problems[0].text

@@ -53,14 +53,16 @@ def assert_says_the_same(made: SectionedFormat, raw: bytes) -> FileSurvey:
 
 
 @pytest.mark.parametrize(
-    "encoding", ["cp932", "utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "euc_jp", "iso2022_jp"]
+    "encoding",
+    ["cp932", "utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "euc_jp", "iso2022_jp"],
 )
 @pytest.mark.parametrize("end", ["\r\n", "\n", "\r"])
 @pytest.mark.parametrize("delimiter", [",", "\t"])
 def test_however_it_was_saved(encoding: str, end: str, delimiter: str):
     """Characters, line ends and delimiters are those of the whole file, also where no header stands."""
     text = ("売買一覧\n\n" + ",".join(COLUMNS) + ",\n" + ROWS + "\n合計,,,999,\n").replace(",", delimiter)
-    survey = assert_says_the_same(codec(), text.replace("\n", end).encode(encoding))
+    made = codec(encoding="cp1252" if encoding.startswith("utf") else encoding)
+    survey = assert_says_the_same(made, text.replace("\n", end).encode(encoding))
     assert (len(survey.sections) > 5, survey.rows) == (True, 300)
 
 
@@ -115,10 +117,13 @@ def test_a_trade_in_its_first_row_alone_is_never_cut():
     assert len(assert_says_the_same(codec(header=False), without_names).sections) > 5
 
 
-def test_a_wrong_mark_before_a_large_file():
-    """The file's bytes decide the encoding, and the mark is no part of the first column's name."""
-    raw = b"\xef\xbb\xbf" + f"{','.join(COLUMNS)}\n{ROWS}".encode("cp932")
-    assert len(assert_says_the_same(codec(), raw).sections) > 5
+def test_a_large_file_is_unicode_only_if_all_of_it_is():
+    """Its first accent stands far down."""
+    rows = "".join(f"7203,T{n},B,1,x\n" for n in range(6_000)) + "7203,T,B,1,Crédit\n"
+    made = codec(encoding="cp1252", header=False)
+    for encoding in ("cp1252", "utf-8"):
+        assert len(assert_says_the_same(made, rows.encode(encoding)).sections) > 1
+        assert "Crédit" in str(made.decode(rows.encode(encoding))[-1].fields)
 
 
 RECORD = {"name": "orders", "record_bytes": 24, "group_by": ["trade"], "shared": ["side"]}

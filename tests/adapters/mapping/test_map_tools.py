@@ -200,8 +200,9 @@ def test_a_sample_gives_a_mapping_that_reads_it(tmp_path: Path, case: str, encod
     text, kinds, unknown, answers = LISTS[case]
     sample = tmp_path / "sample.csv"
     sample.write_bytes(text.encode(encoding))
-    found = draft_new_mapping(sample.read_bytes(), "orders", None)
-    file = draft(tmp_path / "own", sample.read_bytes(), *answers)
+    charset = "utf-8" if encoding.startswith("utf") else encoding
+    found = draft_new_mapping(sample.read_bytes(), "orders", None, charset=charset)
+    file = draft(tmp_path / "own", sample.read_bytes(), *answers, charset=charset)
     assert check_mapping_file(str(file)) == []
     read = trial(sample, str(file))
     assert read.rejected == 0

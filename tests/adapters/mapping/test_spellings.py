@@ -9,6 +9,7 @@ from functools import cache
 import pytest
 from scenes.messages.mapping_scene import codec, given_for, mapping, read_with_mapping, sample
 
+from adapters.formats.delimited.settings import DelimitedSettings
 from adapters.mapping.file import MappingFile
 from adapters.mapping.mapping import read_native
 from canonical.problems import Problem
@@ -114,7 +115,9 @@ def test_one_meaning_is_taken(name: str, change: str):
 
 def test_a_file_of_windows_in_china():
     rows = list(csv.reader(io.StringIO(clean("allocations"))))
-    assert [read.problems for read in read_with_mapping(MAPPING, saved(rows, encoding="gbk"))] == [()]
+    reader = DelimitedSettings().build_reader("allocations", mapping(MAPPING).layout, "gb18030")
+    assert reader.decode(saved(rows, encoding="gbk")) == reader.decode(saved(rows, encoding="utf-8"))
+    assert [read.problems for read in reader.decode(saved(rows, encoding="gbk"))] == [()]
 
 
 REFUSED: dict[str, tuple[Callable[[Table], Table], tuple[str, int, str, str]]] = {

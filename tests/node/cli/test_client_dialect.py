@@ -128,10 +128,10 @@ def test_fix_files_get_folders_and_no_session():
     assert "are for a session" in yakujo("client", "add", "second", "sp1", *options).stderr
 
 
-def draft(sample: bytes, role: Role = Role.BROKER) -> NewClient:
+def draft(sample: bytes, role: Role = Role.BROKER, charset: str = "cp932") -> NewClient:
     Path("sample").write_bytes(sample)
     firm = Institution(lei=BROKER, name="Minato", role=role, identity_key="")
-    return draft_file_client("second", firm, [Path("sample")], None, DraftOptions())
+    return draft_file_client("second", firm, [Path("sample")], None, DraftOptions(charset=charset))
 
 
 def list_outer_tags(raw: bytes) -> list[str]:
@@ -247,7 +247,7 @@ def test_the_side_of_a_log_in_which_both_ends_send_trades_follows_the_firms_role
 @pytest.mark.parametrize("encoding", ["cp932", "euc_jp", "utf-8-sig"])
 def test_a_japanese_table_is_answered_in_its_encoding(encoding: str):
     sample = (CONF / "samples" / "allocations.csv").read_bytes().decode("cp932").encode(encoding)
-    ClientFiles(Path("sp1"), "second").save(draft(sample))
+    ClientFiles(Path("sp1"), "second").save(draft(sample, charset=encoding.removesuffix("-sig")))
     assert play()["second"][0].startswith("結果番号".encode(encoding))
 
 

@@ -359,14 +359,20 @@ def test_a_given_tariff_affirms_only_the_amounts_that_follow_it():
         ("111.449982", "111.45", "0.00005"),
         ("111.455882", "111.45588", "0.000005"),
         ("111.455882", "111.4557", "0"),
-        ("111.4558", "111.4559", "0"),
-        ("111.455882", "111.455883", "0"),
+        ("111.4558", "111.4559", "0.0001"),
+        ("111.4557", "111.4559", "0"),
+        ("111.455882", "111.455883", "0.000001"),
+        ("111.45", "111.46", "0"),
         ("2800.4", "2800", "0"),
         ("2800", "2800", "0"),
     ],
 )
 def test_only_a_price_with_fewer_decimals_is_a_rounding(first: str, second: str, limit: str):
     assert measure_price_rounding(Decimal(first), Decimal(second), 4) == Decimal(limit)
+
+
+def test_a_cent_is_a_price_step_whatever_decimals_the_rules_keep():
+    assert measure_price_rounding(Decimal("111.45"), Decimal("111.46"), 2) == 0
 
 
 def test_a_rounded_price_gets_a_term_under_which_another_price_still_stops():

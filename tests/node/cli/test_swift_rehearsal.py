@@ -72,3 +72,15 @@ def test_a_bond_in_the_sample_holds_no_made_up_share():
 def test_a_malformed_sample_fails_the_command():
     malformed = confirmation("C-2", "F2").replace(b"TRAD//20261120", b"TRAD//20261340")
     assert "1 of the sample's 2 messages" in add(AS_BROKER, confirmation("C-1", "F1"), malformed, code=1)
+
+
+FREE_TEXT = b"{1:F01EXSCJPJTAXXX0000000000}{2:I599SPAAJPJTXXXXN}{4:\r\n:20:EOD1\r\n:79:END OF DAY\r\n-}"
+
+
+@pytest.mark.parametrize(("answers", "rejected"), [((), 0), (("--answer=informs:MT599=reject",), 1)])
+def test_a_message_that_is_no_trade_is_one_question(answers, rejected):
+    shown = add((*AS_MANAGER, *answers), affirmation("E-1", "C-1"), FREE_TEXT)
+    assert ("Obstacle" in shown, "informs:MT599" in Path("sp1/onboarding/new.questions.csv").read_text()) == (
+        bool(rejected),
+        True,
+    )

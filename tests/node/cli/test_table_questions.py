@@ -68,7 +68,12 @@ def test_the_completed_file_makes_the_draft_ready():
     assert first.returncode == 1
     assert max(map(len, (first.stdout + first.stderr).splitlines())) <= 80
     assert load_saved()["answers"].keys() <= {"counterparty", "decimal_mark"}  # nothing that was assumed
-    assert all(one["Evidence"] and one["Proposed"] for one in read_questions().values())
+    assert all(one["Evidence"] for one in read_questions().values())
+    assert all(
+        "proposed because" in one["Evidence"]
+        for one in read_questions().values()
+        if one["Proposed"] and one["Note"] == "required"
+    )
     fill_in(ANSWERS)
     second = yakujo("client", "add", "desk", "sp1", "--sample=my trades.csv", f"--institution={MANAGER}")
     assert "trades: 1; rejected messages: 0;" in second.stdout, second.stderr

@@ -50,9 +50,16 @@ def workbook(rows: list, formats: dict | None = None, merged: tuple = (), title:
     return file.getvalue()
 
 
-def draft(folder: Path, sample: bytes, *answers: str, fields: bytes | None = None, **columns: str) -> str:
+def draft(
+    folder: Path,
+    sample: bytes,
+    *answers: str,
+    fields: bytes | None = None,
+    charset: str = "utf-8",
+    **columns: str,
+) -> str:
     """Save a sample's mapping, and answer each undecided entry with the line that it prints."""
-    found = draft_new_mapping(sample, "trades", None, fields, list(columns.items()))
+    found = draft_new_mapping(sample, "trades", None, fields, list(columns.items()), charset=charset)
     save_new_mapping(found, path := folder / "trades.toml")
     assert len(found.undecided) == len(answers), found.undecided
     text = re.sub(r"(?s)undecided = \[.*?\n\]\n", "", path.read_text("utf-8"))

@@ -2,6 +2,7 @@
 
 import json
 import tomllib
+from dataclasses import replace
 from datetime import date
 from functools import cache
 from pathlib import Path
@@ -91,14 +92,16 @@ class Drafted:
         answers = [tuple(one[1:].rsplit("=", 1)) for one in ("@tax:(JP, JPY)=none", *given) if one[0] == "@"]
         self._known, source = (
             MasterDataLookup(_load_trial_state(), MANAGER),
-            detect_source(samples, fields, answers),
+            detect_source(samples, fields, answers, "cp932"),
         )
         sample = TableSample(
             {str(at): one for at, one in enumerate(samples)}, self._known, "", TODAY, source=source
         )
         self.survey = sample.survey(sample.name_answers(DraftOptions(columns, answers=answers)))
         self.questions, self.text = list(self.survey.questions), render_table_mapping(self.survey)
-        self.source = TableSource.of(MappingFile.model_validate(tomllib.loads(self.text)))
+        self.source = replace(
+            TableSource.of(MappingFile.model_validate(tomllib.loads(self.text))), charset="cp932"
+        )
 
     def read(self, raw: bytes) -> list[str]:
         """Describe each trade as "T-101 F1=600 commission 50", or by its first problem after "rejected"."""

@@ -81,4 +81,4 @@ def _decode_without_required(client: Client, raw: bytes) -> Iterator[NativeMessa
     for name in client.settings.reads.values():
         mapping = find_mapping(client, name)
         if mapping is not None and (layout := client.format.relax_layout(mapping.layout)) is not None:
-            yield from client.format.codec(mapping.message, layout).decode(raw)
+            yield from client.format.build_reader(mapping.message, layout, client.charset).decode(raw)

@@ -9,7 +9,6 @@ from scenes.messages.drafted_mappings import workbook
 
 from node.consortium.setup.cards import SetupError
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile, open_question_file
-from node.onboarding.new_client.question_rows import is_question_file
 
 FIRM = "YAKUJOTRIALFUNDS0017"
 SIDE = FirmQuestion("side_code:1", "What is “1”; a side?", "1, 2\n3", "buy", {"buy": "Purchase", "sell": ""})
@@ -24,8 +23,8 @@ def _path(tmp_path) -> Path:
     return path
 
 
-def run(path: Path, *options: tuple[str, str], firm: str = FIRM) -> QuestionFile:
-    with open_question_file(path, firm) as questions:
+def run(path: Path, *options: tuple[str, str], firm: str = FIRM, charset: str = "") -> QuestionFile:
+    with open_question_file(path, firm, charset) as questions:
         questions.give(options)
         for one in (ROUTE, SIDE, UNIT):
             questions.ask(one)
@@ -51,22 +50,21 @@ def test_a_proposal_is_no_answer(path):
 
 
 @pytest.mark.parametrize(
-    ("suffix", "save"),
+    ("suffix", "save", "charset"),
     [
-        (".csv", as_csv),
-        (".csv", lambda rows: as_csv(rows, ";", "cp1252")),
-        (".csv", lambda rows: as_csv(rows, ",", "cp932")),
-        (".csv", lambda rows: as_csv(rows, "\t", "utf-16")),
-        (".csv", lambda rows: as_csv([["Our answers"], [], *(row[::-1] for row in rows), []])),
-        (".xlsx", workbook),
+        (".csv", as_csv, "cp1252"),
+        (".csv", lambda rows: as_csv(rows, ";", "cp1252"), "cp1252"),
+        (".csv", lambda rows: as_csv(rows, ",", "cp932"), "cp932"),
+        (".csv", lambda rows: as_csv(rows, "\t", "utf-16"), "cp1252"),
+        (".csv", lambda rows: as_csv([["Our answers"], [], *(row[::-1] for row in rows), []]), "cp1252"),
+        (".xlsx", workbook, "cp1252"),
     ],
 )
-def test_the_file_is_read_as_a_clerk_saves_it(path, suffix, save):
+def test_the_file_is_read_as_a_clerk_saves_it(path, suffix, save, charset):
     raw = save(fill(path, {SIDE.key: " OK", UNIT.key: "0,01"}))
     path.with_suffix(suffix).write_bytes(raw)
-    assert is_question_file(raw)
     for _ in range(2):
-        questions = run(path)
+        questions = run(path, charset=charset)
         assert (questions.answers, questions.is_complete) == ({SIDE.key: "buy", UNIT.key: "0.01"}, True)
 
 

@@ -51,6 +51,17 @@ SSIS = "Market,PSET,Agent BIC\nJP,JJSDJPJT,CUSTJPJT\n"
         "accounts by currency": ("Fund,Market,Currency,Custody account\nF1,JP,USD,1\n", "ssis"),
         "securities": ("isin,name,kind\nJP3633400001,Toyota,share\n", "securities"),
         "securities with a place": ("ISIN,Name,CSD\nJP3633400001,Toyota,JJSDJPJT\n", "securities"),
+        "positions": (
+            "Account ID,ISIN,TD Quantity\nPB-77,JP3633400001,500\nRecord Count : 1,,\n",
+            "securities",
+        ),
+        "a custodian's holdings": (
+            "Custody Account No,Market Code,Securities ID,Holding\n55-01,JP,JP3633400001,500\n",
+            "securities",
+        ),
+        "an account's securities": ("Account,ISIN\nF1,JP3633400001\nF1,JP3435000009\n", "securities"),
+        "brokers": ("Broker Code,Broker Name,BIC\nK17,Minato Securities,MNTOJPJT\n", "counterparties"),
+        "funds with their LEIs": (f"Fund Code,LEI\nF1,{LEI}\n", "funds"),
         "bonds": ("ISIN,Coupon,Maturity\nUS912828YK04,1.375,2030-10-15\n", "securities"),
         "tolerances": ("Field,Currency,Tolerance\nNet amount,JPY,5\n", "tolerances"),
         "a letter": ("Dear Sirs,\n\nplease find our files attached.\n", None),
@@ -63,13 +74,32 @@ SSIS = "Market,PSET,Agent BIC\nJP,JJSDJPJT,CUSTJPJT\n"
 )
 def test_a_managers_file_is_placed_by_its_content(tmp_path: Path, content, kind):
     (path := tmp_path / "file.dat").write_bytes(content if isinstance(content, bytes) else content.encode())
-    assert classify_file(path, Role.INVESTOR) == kind
+    assert classify_file(path, Role.INVESTOR, "cp932").kind == kind
 
 
 @pytest.mark.parametrize("header", ["Our account,Client,Client fund code", "Konto,Kunde,Mandat"])
 def test_a_brokers_list_of_funds_has_its_own_numbers(tmp_path: Path, header: str):
     (path := tmp_path / "funds.csv").write_text(f"{header}\n4711.100,Example,F1\n")
-    assert classify_file(path, Role.BROKER) is FileKind.ACCOUNTS
+    assert classify_file(path, Role.BROKER, "cp1252").kind is FileKind.ACCOUNTS
+
+
+@rows(
+    "content, reason, is_needed",
+    {
+        "two readers": ("Account,ISIN\nF1,JP3633400001\n", "can be read as funds and as securities", True),
+        "no reader": ("Name,Phone\nEva Lang,123\n", "Not securities: it has no column of ISINs.", False),
+        "an unreadable byte": (
+            b"Fund,Name\nF1,Z\x81rich\n",
+            "Line 2 has a byte that is not in the char",
+            True,
+        ),
+    },
+)
+def test_a_file_that_is_not_placed_has_its_reasons(tmp_path: Path, content, reason, is_needed):
+    (path := tmp_path / "list.csv").write_bytes(content if isinstance(content, bytes) else content.encode())
+    placed = classify_file(path, Role.INVESTOR, "cp1252")
+    assert (placed.kind, placed.is_needed) == (None, is_needed)
+    assert reason in placed.reason
 
 
 def sort(folder: Path, *answers: tuple[str, str]) -> tuple[dict[str, list[str]], list[str]]:

@@ -42,7 +42,7 @@ def write(content, name="list.csv"):
 
 
 def read(content, role=Role.INVESTOR, notify=pytest.fail):
-    return read_tolerances(write(content), role, notify)
+    return read_tolerances(write(content), role, notify, "cp932")
 
 
 @pytest.mark.parametrize("form", SAME_LIST)
@@ -50,7 +50,7 @@ def test_each_form_of_a_list_gives_the_same_limits(form):
     found = read(SAME_LIST[form])
     stated = [(one.fields, one.currency, one.limit) for one in found.limits]
     assert stated == [(("net",), "USD", Decimal("0.05")), (("net",), "JPY", 1000)]
-    assert (found.holds, is_tolerance_list(Path("list.csv"))) == (None, True)
+    assert (found.holds, is_tolerance_list(Path("list.csv"), "cp932")) == (None, True)
 
 
 @pytest.mark.parametrize(

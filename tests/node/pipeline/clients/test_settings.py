@@ -167,12 +167,19 @@ def test_a_misspelt_table_hides_no_mistake_in_it(tmp_path: Path, begins: str):
         assert any(re.search(text, line) for line in told), (text, told)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp932", "euc_jp"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_a_file_is_read_however_an_editor_saved_it(tmp_path: Path, encoding: str):
     path = written(tmp_path, broker=GOOD)
     for file in (path, path.parent / "clients" / "broker.toml"):
         file.write_bytes((file.read_text() + "\r\n# 約定の確認を行う\r\n").encode(encoding))
     assert [client.name for client in load_settings(path).clients] == ["broker"]
+
+
+def test_a_file_that_is_not_unicode_is_refused_with_its_line(tmp_path: Path):
+    path = written(tmp_path, broker=GOOD)
+    path.write_bytes(b"\n" + "# 約定\n".encode("cp932") + path.read_bytes())
+    with pytest.raises(SettingsError, match=r"Line 2 has a byte .* Save the file as UTF-8"):
+        load_settings(path)
 
 
 GOOD = CLIENT.format(name="broker")

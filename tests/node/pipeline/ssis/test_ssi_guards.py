@@ -107,7 +107,7 @@ def parse(text: str) -> StandingDetail:
 
 @table(
     {
-        "custodian=@": "agent",
+        "custodian=@ custodian_account=1": "agent",
         "agent=@ custodian=BANK": "custodian",
         "agent=@ custodian_account=1": "custodian",
         "participant=1 intermediary=@": "custodian",
@@ -314,7 +314,13 @@ def test_a_us_share_that_took_an_unsuitable_ssi_is_noted_until_there_is_another(
         "a broker's several holders": ("Market,Agent BIC,Account Name|JP,@,One|FR,@,Two", True, "every fund"),
         "a remark in a later row": ("Market,Agent BIC,Comments|JP,@,|FR,@,only one", False, "every fund"),
         "a number without a place": ("Agent BIC,DTC #|@,0902", False, "DTC #"),
-        "a custodian without a place": ("Market,Custodian BIC|JP,@", False, "must begin with an agent"),
+        "a custodian's account without its agent": (
+            "since,custodian,custodian_account|2026-11-20,@,1",
+            False,
+            "must begin with an agent",
+        ),
+        "a title above rows without a fund": ("Fund,Agent BIC|Growth Fund,|,@|F2,@", False, "may restrict"),
+        "an account as a date": ("Market,Agent BIC,Safekeeping Account|JP,@,01-Dec", False, "a spreadsheet"),
         "a custodian that is the agent": (
             "Agent,Account at Agent,Custodian|@,1,@",
             False,

@@ -89,9 +89,9 @@ def test_an_unread_cell_that_may_change_the_trade_is_asked_about(heading: str, t
     ("header", "side"),
     [("TRDDT,TRANTYP,TRDQTY,TRADEPRC", "S"), ("成交日期,业务名称,成交数量,成交均价", "证券卖出")],
 )
-def test_headings_that_are_run_together_or_saved_in_gbk(header: str, side: str):
+def test_headings_that_are_run_together_or_chinese(header: str, side: str):
     file = table(f"{header},成交编号", f"2026-11-20,{side},100,2800,A001").decode()
-    [[trade]] = sent(confirmed(file.encode("utf-8" if header.isascii() else "gbk")))
+    [[trade]] = sent(confirmed(file.encode()))
     assert (trade.terms.side, trade.block.quantity, trade.block.price.value) == ("sell", 100, 2800)
 
 
