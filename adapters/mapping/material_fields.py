@@ -62,7 +62,7 @@ def unread_material_fields(
 ) -> list[Problem]:
     """List a rejection for each field that affects the trade but that the mapping does not read.
 
-    The second of two different values is unread too.
+    The second of two different values is unread too, and so is a sequence that the format does not know.
     known: the problems that the mapping's own rules have found. Their topics are not reported again.
     """
     if not kinds or Kind.CANCELLATION in kinds:
@@ -78,8 +78,12 @@ def unread_material_fields(
     for number, part in enumerate(parts, start=1):
         prefix = f"part {number}: " if number > 1 else ""
         if single or part.doubts:
-            twice = (*find_contradictions(mapping, single, part), *_find_dropped_values(mapping, scope, part))
-            problems += (one.model_copy(update={"field": prefix + one.field}) for one in twice)
+            dropped = (
+                *find_contradictions(mapping, single, part),
+                *_find_dropped_values(mapping, scope, part),
+                *_find_unknown_sequences(mapping, part),
+            )
+            problems += (one.model_copy(update={"field": prefix + one.field}) for one in dropped)
         suspects = [check for holder in holders for check in holder.suspects(mapping, part.fields)]
         if suspects:
             found = _report(mapping, suspects, {**part.fields, **given}, _topics(mapping, known))
@@ -116,6 +120,16 @@ def _find_dropped_values(mapping: MappingFile, scope: str, part: NativeMessage) 
         is_material = any(verdicts) if value else bool(verdicts)
         if is_material and not _is_ignored(mapping, place, place.rpartition("/")[2]):
             yield doubt
+
+
+def _find_unknown_sequences(mapping: MappingFile, part: NativeMessage) -> Iterator[Problem]:
+    """Yield a rejection for each sequence whose fields the format has left out: any may be material."""
+    for doubt in (one for one in part.doubts if one.rule is Rule.UNSUPPORTED):
+        place, text = _NUMBERING.sub("", doubt.field), CodedText("material_unknown_sequence")
+        if not _is_ignored(mapping, place, place.rpartition("/")[2]):
+            yield build_problem(
+                field=doubt.field, value=doubt.value, rule=doubt.rule, text=text, line=doubt.line
+            )
 
 
 def drop_follow_on_problems(problems: Sequence[Problem], unread: Sequence[Problem]) -> tuple[Problem, ...]:

@@ -20,6 +20,7 @@ UNQUALIFIED = ("23", "28", "35")
 _FIELD_START = re.compile(r"\n:(?=[0-9]{2}[A-Z]?:)")
 _MARGIN = r"((?:[^\S\n]|>)++)"  # indentation or quoting added by email
 _FIRST_INDENTED = re.compile(rf"[\s>]*\n{_MARGIN}:[0-9]{{2}}[A-Z]?:")
+_SEQUENCE_NAME = re.compile(r"[A-Za-z0-9]{1,16}")
 _TEXT_LIKE_A_FIELD = re.compile(r"\n:(?![0-9]{2}[A-Z]?:)")
 
 
@@ -196,7 +197,8 @@ def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
             open_sequences.append(_entry(holder, layout, notes))
             return
     if inner.layout:
-        notes.add_objection(f"{inner.place}{name}", "", Rule.UNKNOWN_FIELD, "no such sequence here: ignored")
+        place = inner.place + (name if _SEQUENCE_NAME.fullmatch(name) else "16R")
+        notes.add_doubt(place, name, Rule.UNSUPPORTED, "no such sequence here: its fields are not read")
     if len(open_sequences) < DEPTH_MAX:
         open_sequences.append(_Open(name, None, {}, inner))
 

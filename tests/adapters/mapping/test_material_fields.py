@@ -281,6 +281,33 @@ def test_a_descriptive_mt_field_is_blamed_only_if_the_amounts_do_not_add_up(chan
     assert_rejected(mt515(change, ("JPY56972601", "JPY56972606")), field, cause)
 
 
+def sequence_before(end: str, name: str) -> tuple[str, str]:
+    return end, f":16R:{name}\n:19A::OTHR//JPY5,\n:16S:{name}\n{{}}"
+
+
+@pytest.mark.parametrize(
+    ("end", "name", "field"),
+    [
+        (":16S:CONFDET", "DIGPAYSETT", "CONFDET/DIGPAYSETT"),
+        (":16S:SETDET", "DIGPAYSETT", "SETDET/DIGPAYSETT"),
+        (":16S:AMT", "OWN", "SETDET/AMT[1]/OWN"),
+        (":16R:CONFDET", "AMT", "AMT"),
+        (":16S:SETDET", "A/[", "SETDET/16R"),
+    ],
+)
+def test_an_unknown_or_misplaced_mt_sequence_rejects_the_trade(tmp_path: Path, end, name, field):
+    others = own_mapping(tmp_path, 'extends = "mt/MT515"\nignores = ["OTHER", "SETDET/AMT/19SHIP"]')
+    for rules in (None, others):
+        assert_rejected(mt515(sequence_before(end, name), rules=rules), field, "sequence is not known")
+
+
+@pytest.mark.parametrize("place", ["DIGPAYSETT", "SETDET/DIGPAYSETT"])
+def test_a_mapping_ignores_an_unknown_mt_sequence_by_naming_it(tmp_path: Path, place: str):
+    rules = own_mapping(tmp_path, f'extends = "mt/MT515"\nignores = ["{place}"]')
+    said = mt515(sequence_before(":16S:SETDET", "DIGPAYSETT"), rules=rules)
+    assert (said.problems, said.messages) == ((), mt515().messages)
+
+
 def test_vat_is_read_as_consumption_tax():
     assert mt515(("19A::COAX", "19A::VATA")).messages == mt515().messages
 
