@@ -7,6 +7,7 @@ cross_reference   the indexed file of imported securities
 directory         lookups in both sources
 descriptions      compares names and product types
 resolver          decides which security a trade's codes name
+venue_cycles      the settlement cycle that a bond's venue prescribes
 
 Each of these questions has one mechanism. Extend it, and add no second one.
 

@@ -3,7 +3,8 @@
 The ISIN names only the issuer's country: Accenture is Irish, trades in New York, and settles there on T+1.
 The evidence, the strongest first:
 
-1. A bond belongs to the market in which it was issued, wherever it is traded.
+1. A bond belongs to the market in which it was issued, wherever it is traded. Only its cycle may follow
+   the venue: see `venue_cycles`.
 2. The venue, if it is in a known country. XOFF and pan-European venues such as CHIX say nothing.
 3. The stated listing (FIX 207).
 4. The listings in master data that are in the trade's currency.

@@ -27,7 +27,9 @@ from canonical.security import SecurityKind, SecurityTerms
 from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
+from node.consortium.securities.resolver import StatedFacts, may_be_debt
 from node.consortium.securities.trade_market import INTERNATIONAL, choose_countries, list_currency_countries
+from node.consortium.securities.venue_cycles import find_bond_cycle
 from node.consortium.securities.venues import YEN, is_abroad, is_in_japan
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.security_lookup import get_currency, read_facts
@@ -114,13 +116,17 @@ def list_markets(directory: MasterDataIndex, document: Tree, day: date) -> list[
 
 def list_countries(directory: MasterDataIndex, document: Tree) -> tuple[str, ...]:
     """List the country of a mapped trade's market, or each that it may be."""
+    isin = directory.find_isin(document.get("terms", {}))
+    return choose_countries(directory.securities, isin, _read_stated_facts(document))
+
+
+def _read_stated_facts(document: Tree) -> StatedFacts:
     terms = document.get("terms", {})
-    facts = read_facts(terms)._replace(
+    return read_facts(terms)._replace(
         currency=get_currency(document),
         country=terms.get("market_country") or "",
         product="a bond" if "bond" in terms else "",
     )
-    return choose_countries(directory.securities, directory.find_isin(terms), facts)
 
 
 def is_international(market: Market | None, isin: str) -> bool:
@@ -139,6 +145,7 @@ def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date)
         for market in markets
         for kind in _list_kinds(facts)
     ]
+    found = [_follow_venue(one, directory, document, facts.isin or "") for one in found]
     if is_international(markets[0], facts.isin or "") and len(markets) == 1:
         return _follow_currency(found[0], directory, document, day)
     if len(found) == 1 or not any(one.has_cycle for one in found):
@@ -146,6 +153,21 @@ def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date)
     days = {one.has_cycle and _count_days(directory, one.rules.settlement, terms) for one in found}
     doubt = CodedText("derive_market_in_doubt" if len(markets) > 1 else "derive_kind_in_doubt")
     return found[0] if len(days) == 1 else replace(found[0], has_cycle=False, doubt=doubt)
+
+
+def _follow_venue(covering: TradeRules, directory: MasterDataIndex, document: Tree, isin: str) -> TradeRules:
+    """Give a bond the cycle that its venue's law prescribes, unless the trade states its date or its days."""
+    terms, cycle = document["terms"], covering.rules.settlement
+    if not covering.has_cycle or "settlement_date" in terms or terms.get(SETTLES_AFTER, "").isdecimal():
+        return covering
+    facts = _read_stated_facts(document)
+    days = find_bond_cycle(directory.network.markets, isin, facts, cycle.days)
+    if days == cycle.days or not may_be_debt(directory.securities, isin, facts):
+        return covering
+    if days is None:
+        return replace(covering, has_cycle=False, doubt=CodedText("derive_venue_in_doubt"))
+    shorter = cycle.model_copy(update={"days": days})
+    return replace(covering, rules=covering.rules.model_copy(update={"settlement": shorter}))
 
 
 def _follow_currency(

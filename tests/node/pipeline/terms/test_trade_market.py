@@ -30,6 +30,8 @@ ACCENTURE, RECEIPT, DCC, APPLE = "IE00B4BNMY34", "US7960508882", "IE0002424939",
 TOYOTA, BP, SAP, NESTLE = "JP3633400001", "GB0007980591", "DE0007164600", "CH0038863350"
 VOLVO, EQUINOR, NOVO, NORDEA = "SE0000115446", "NO0010096985", "DK0062498333", "FI4000297767"
 EUROBOND, UNKNOWN_DAYS = "XS0971721963", "international bond's currency"
+BUND, AUSTRALIAN = "DE0001102580", "AU3TB0000150"
+T1_BOND, VENUE_IN_DOUBT = "423=1|75=20271011", "traded on a European venue"
 T2_CLOSED = "a holiday of calendar T2"
 # With them:
 CRH, SHELL, HALYK, ETF = "IE0001827041", "GB00BP6MXD84", "US46627J3023", "IE00B5BMR087"
@@ -130,6 +132,22 @@ def allocate(state: NetworkState, isin: str, currency: str, fields: str):
         (EUROBOND, "ZAR", "423=1|63=|64=20270104", EUROPE),
         (EUROBOND, "USD", "423=1|120=JPY", UNKNOWN_DAYS),
         (EUROBOND, "USD", "423=1|120=USD", EUROPE),
+        *((EUROBOND, "EUR", f"{T1_BOND}|30={one}", "2027-10-12") for one in ("XFRA", "XLON", "XSTO")),
+        *((EUROBOND, "EUR", f"{T1_BOND}|30={one}", "2027-10-13") for one in ("XOFF", "XSES")),
+        *(
+            (EUROBOND, "EUR", f"{T1_BOND}|{one}", VENUE_IN_DOUBT)
+            for one in ("", "63=", "207=XFRA", "30=TWEM", "30=XWAR", "30=XSWX")
+        ),
+        *((EUROBOND, "EUR", f"423=1|75=20271008|{one}", "2027-10-12") for one in ("", "30=XFRA")),
+        (EUROBOND, "USD", f"{T1_BOND}|30=XFRA|75=20271110", "2027-11-12"),  # Veterans Day
+        (EUROBOND, "EUR", f"{T1_BOND}|63=3", "2027-10-13"),
+        (EUROBOND, "EUR", f"{T1_BOND}|63=|64=20271013", "2027-10-13"),
+        (BUND, "EUR", T1_BOND, "2027-10-12"),
+        (BUND, "EUR", f"{T1_BOND}|30=XSWX", "2027-10-12"),
+        (AUSTRALIAN, "AUD", T1_BOND, "2027-10-13"),
+        (AUSTRALIAN, "AUD", f"{T1_BOND}|30=XFRA", VENUE_IN_DOUBT),
+        (TREASURY, "USD", f"{BOND}|75=20271012|30=XFRA", "2027-10-13"),
+        (TOYOTA, "JPY", "75=20271012|30=XOFF", "2027-10-14"),
     ],
 )
 def test_the_settlement_date_of_a_message(state, isin, currency, fields, expected):
