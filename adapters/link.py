@@ -502,6 +502,10 @@ class LinkSettings(BaseModel):
         """Return the findings of `yakujo status` about the client's files in the link's state folder."""
         return ()
 
+    def list_losses(self, state: Path) -> Sequence[datetime]:  # noqa: ARG002 - most lose nothing
+        """List the times at which the link has found that messages of the client will never arrive."""
+        return ()
+
     def prepare_recovery(self, state: Path) -> None:
         """Adapt the state of a backup or of the ledger, which may lack many hours, before the link starts."""
 

@@ -286,6 +286,44 @@ async def test_an_acceptor_that_answers_with_1_again_is_read_or_alarmed(
         assert [*link.faults()] == ([] if is_closed_first else ["BRK/unread messages"])
 
 
+@pytest.mark.parametrize("way", ["141=Y", "operator", "logout", "disconnect"])
+async def test_a_gap_outlasts_a_logout_and_a_restart_and_is_reported_at_the_reset(tmp_path: Path, way: str):
+    port, first, second = free_port(), BareClient("BRK"), BareClient("BRK")
+    is_at_once = way in ("logout", "disconnect")
+    ours = session("BRK", "acceptor", port, reset_on=[way] * is_at_once)
+    async with running([ours], tmp_path, Inbox()) as link:
+        await first.connect(port)
+        first.framed("8", (17, "BUST"))
+        first.write(first.framed("5"))
+        await until(lambda: first.closed and not link.connected("BRK"))
+        await first.close()
+        assert is_at_once or not link.faults()
+    async with running([ours], tmp_path, Inbox()) as link:
+        if way == "operator":
+            await until(lambda: link.child_pid is not None)
+            await link.order("BRK", "reset")
+        elif way == "141=Y":
+            await second.connect(port, (141, "Y"))
+            await second.close()
+        await until(lambda: "its message 2 never arrived" in str(link.faults()))
+
+
+@pytest.mark.parametrize("words", [{789: "9"}, {58: "bad number"}], ids=["789", "no number"])
+async def test_a_logout_in_other_words_is_followed_or_shown(tmp_path: Path, words: dict[int, str]):
+    port, client = free_port(), BareClient("BRK")
+    async with running([session("BRK", "acceptor", port)], tmp_path, Inbox()) as link:
+        client.framed("0")
+        await client.connect(port)
+        client.write(client.framed("5", *words.items()))
+        await until(lambda: client.closed and not link.connected("BRK"))
+        await client.close()
+        [status], refused = link.status(), [one.reason for one in link.refused_logons()]
+    if 789 in words:
+        assert (status.next_sent >= 9, refused) == (True, [])
+    else:
+        assert "first logon after a reset" in refused[0]
+
+
 async def test_many_initiated_sessions_each_reconnect_after_every_logout(tmp_path: Path):
     logons = Counter()
 

@@ -34,6 +34,6 @@ Sequence numbers:
     store, store_size                        read and correct quickfix's store; notice when it is overgrown
     sent_record, possible_resends            the deliveries that have a number; those to send again under a
                                              new one
-    resend_requests, sequence_gaps           ask for missing messages; detect those that a client gap-fills
+    resend_requests, sequence_gaps           ask for missing messages; record those that never arrive
     unannounced_resets, reset_record         follow a reset without 141=Y, or lock the session; its alarms
 """

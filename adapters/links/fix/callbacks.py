@@ -19,6 +19,7 @@ from adapters.links.fix.handover import Handover, ReceiveProgress
 from adapters.links.fix.incoming_buffer import IncomingFixBuffer
 from adapters.links.fix.possible_resends import PossibleResend, ResendQueue, find_unconfirmed
 from adapters.links.fix.sent_record import SentDeliveryLog, SentNumber
+from adapters.links.fix.sequence_gaps import SessionGaps
 from adapters.links.fix.store import (
     PowerCutRecovery,
     SequenceWatermark,
@@ -112,6 +113,7 @@ class FixSessionState:
         self.resets = UnannouncedResets(
             state_dir, settings.name, self._stored, on_reset_record, follows=follows
         )
+        self.gaps = SessionGaps(state_dir, settings.name, on_reset_record)
         self.is_logon_rejected = False
         self.expected_at_logout: int | None = None  # set if the client's Logout is not to be counted
         self._missed_from: int | None = None  # after a Logout that has called our number too low
@@ -127,6 +129,7 @@ class FixSessionState:
 
     def on_shutdown(self) -> None:
         """Sync the session's store and record a clean shutdown."""
+        self.gaps.save()
         self._power_cut.record_clean_shutdown()
 
     def epoch(self) -> str:
@@ -145,6 +148,8 @@ class FixSessionState:
 
     def on_number_rejected(self, wanted: int, now: NextSequenceNumbers) -> NextSequenceNumbers:
         """Return the numbers to go on with after a Logout that calls ours too low, and expects `wanted`."""
+        if now.receiving == 1:
+            self.gaps.undo_reset()
         if self.counting.restarts and self.settings.role == "acceptor":
             self.counting.on_rejected(wanted)  # its next logon may restart after all
             self._missed_from = wanted
@@ -156,6 +161,8 @@ class FixSessionState:
     def left(self) -> None:
         """Note the unconfirmed messages; queue them for resending if the client rejected our number."""
         self._unsure = self.list_unconfirmed()
+        if "disconnect" in self.settings.reset_on:  # quickfix resets after its last callback
+            self.gaps.give_up()
         if self._missed_from is not None:
             self.resends.remove(self._repeated)
             self.resends.add(self._not_taken(self._missed_from))
@@ -263,6 +270,7 @@ class DaemonBridge:
         origin = book.build_origin(number, raw)
         if REJECTS in origin:
             book.on_client_reject(raw)
+        book.gaps.advance(number + 1)
         self.handover.send(book.received, number, raw, client=book.client, origin=origin)
 
     def on_stray_reject(self, book: FixSessionState, number: int, raw: bytes) -> None:
@@ -283,7 +291,7 @@ class DaemonBridge:
             self.handover.send_and_wait(FrameKind.REFUSED, both, client=book.client, split=len(raw))
 
     def on_reset_record(self) -> None:
-        """Notify the daemon that a session's reset record has changed."""
+        """Notify the daemon that a session's reset record or its losses have changed."""
         self._wire.write(FrameKind.RESET_RECORD)
 
     def on_event(self, book: FixSessionState, event: str) -> None:

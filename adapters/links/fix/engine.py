@@ -38,7 +38,7 @@ from adapters.links.fix.callbacks import (
 from adapters.links.fix.crash_exit import EXIT_CANNOT_START, exit_on_error
 from adapters.links.fix.engine_port import HUNG_UP_TAG, find_free_port, is_from_proxy, restrict_to_loopback
 from adapters.links.fix.engine_session import EngineSession, parse_engine_session
-from adapters.links.fix.field_scanner import COUNTED_UP, TOO_LOW, message_type, sequence_number
+from adapters.links.fix.field_scanner import COUNTED_UP, message_type, read_wanted_number, sequence_number
 from adapters.links.fix.frames import RELEASE, DaemonChannel, EngineFrame, FrameKind
 from adapters.links.fix.incoming_buffer import describe_framing_error
 from adapters.links.fix.quickfix_config import render_engine_settings, write_relaxed
@@ -159,7 +159,7 @@ class EngineProcess:
             self._to_send.put(lambda: self._by_client[book.client].reject(raw, self._bridge))
 
     def _logs_on(self, book: FixSessionState, raw: bytes) -> None:
-        """Screen the peer and adjust sequence numbers before the engine validates a message."""
+        """Screen the peer, adjust sequence numbers and note gaps before the engine validates a message."""
         session = self._by_client.get(book.client)
         if session is None:
             return
@@ -171,6 +171,8 @@ class EngineProcess:
             commands.check_logon(raw)
         elif kind == b"2" and live.isLoggedOn():
             commands.check_resend_request(raw)
+        if live.isLoggedOn():
+            book.gaps.on_message(raw, int(live.getExpectedTargetNum()))
 
     def _send_forever(self) -> None:
         while True:
@@ -325,6 +327,7 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         expected, book.expected_at_logout = book.expected_at_logout, None
         if expected is not None:  # quickfix counts any Logout, which would skip the first missing message
             live.setNextTargetMsgSeqNum(min(expected, int(live.getExpectedTargetNum())))
+        book.gaps.on_logout(int(live.getExpectedTargetNum()))
         self._bridge.on_logout(book)
 
     def fromAdmin(self, arg0: Any, arg1: Any) -> None:
@@ -340,6 +343,9 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         number, expected = int(message.getHeader().getField(34)), int(live.getExpectedTargetNum())
         if kind == "A" and book.is_logon_rejected:
             return False
+        book.gaps.on_admin_message(
+            kind, number, expected, message.getField(36) if message.isSetField(36) else ""
+        )
         if kind == "3" and number == expected:
             self._bridge.on_business_message(book, number, message.toString)
             return True
@@ -358,9 +364,11 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
 
     def _take_logout(self, book: FixSessionState, live: Any, logout: Any) -> None:
         """Note what a Logout confirms, or go on with the numbers that it asks for."""
-        if too_low := TOO_LOW.search(logout.getField(58) if logout.isSetField(58) else ""):
-            now = NextSequenceNumbers(int(live.getExpectedSenderNum()), int(live.getExpectedTargetNum()))
-            numbers = book.on_number_rejected(int(too_low[1]), now)
+        now = NextSequenceNumbers(int(live.getExpectedSenderNum()), int(live.getExpectedTargetNum()))
+        # A client whose Logon has not restarted with ours has its old numbers, whatever we have sent since.
+        highest = 1 if live.isLoggedOn() and now.receiving == 1 else now.sending
+        if wanted := read_wanted_number(to_raw_bytes(logout.toString()), highest):
+            numbers = book.on_number_rejected(wanted, now)
             live.setNextSenderMsgSeqNum(numbers.sending)
             live.setNextTargetMsgSeqNum(numbers.receiving)
         elif live.sentLogout() or not logout.isSetField(HUNG_UP_TAG):

@@ -45,6 +45,7 @@ SESSION_DATA_FIELDS: DataFields = {
 
 _EVERY_FIELD = re.compile(rb"\x01(?:([^\x01=]*)=)?([^\x01]*)(?=\x01)")
 _LENGTH = re.compile(rb"\d{1,9}")
+_SEQUENCE_NUMBER = re.compile(r"[0-9]{1,9}")
 
 
 class RawFixField(NamedTuple):
@@ -118,6 +119,22 @@ def read_first_sending(message: bytes) -> datetime | None:
         return datetime.strptime(tag_value(message, 122)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
     except ValueError:
         return datetime.fromtimestamp(0, UTC)
+
+
+def calls_number_too_low(logout: bytes) -> bool:
+    """Return whether a Logout says that our number is too low, by SessionStatus (1409) or by its text."""
+    return tag_value(logout, 1409) == "9" or "too low" in tag_value(logout, 58).lower()
+
+
+def read_wanted_number(logout: bytes, highest: int) -> int | None:
+    """Return the number that a Logout asks for, if it rejects ours as too low; None for any other Logout.
+
+    NextExpectedMsgSeqNum (789) counts before the text, which is free. Some engines state it in every Logout,
+    so by itself it rejects only if it exceeds `highest`, the most that a client with our numbers can expect.
+    """
+    stated, in_text = tag_value(logout, 789), TOO_LOW.search(tag_value(logout, 58))
+    wanted = int(stated) if _SEQUENCE_NUMBER.fullmatch(stated) else int(in_text[1]) if in_text else 0
+    return wanted if wanted and (wanted > highest or calls_number_too_low(logout)) else None
 
 
 def has_valid_checksum(message: bytes) -> bool:

@@ -39,7 +39,7 @@ class FrameKind(StrEnum):
     AWAY = "away"  # id
     UNSENDABLE = "unsendable"  # id, reason
     LOGGED_ON = "logged_on"  # client, connected
-    RESET_RECORD = "reset_record"  # a session's reset record has changed, which may raise or clear an alarm
+    RESET_RECORD = "reset_record"  # a session's reset record or losses have changed, and so may its alarms
     FLOODED = "flooded"  # client: too many messages are queued behind a sequence gap
     EVENT = "event"  # client, event: a line for the log
     DONE = "done"  # token, text, failed: the result of a command

@@ -5,7 +5,7 @@ import asyncio
 import psutil
 
 from adapters.links.fix.admission import check_certificate, start_tls
-from adapters.links.fix.field_scanner import TOO_LOW, tag_value
+from adapters.links.fix.field_scanner import read_wanted_number, sequence_number, tag_value
 from adapters.links.fix.logon_diagnosis import read_first_message
 from adapters.links.fix.rejected_logons import LogonRejectedError, sanitize_for_log
 from adapters.links.fix.settings import FixSession
@@ -53,10 +53,10 @@ async def read_logon_response(client: ByteStream) -> bytes:
         raise LogonRejectedError(CodedText("logon_unanswered")) from error
 
 
-def diagnose_client_rejection(answer: bytes) -> str | None:
+def diagnose_client_rejection(answer: bytes, logon: bytes) -> str | None:
     """Explain why the client rejected our Logon; None if it accepted it."""
     # The engine goes on with the number that such a Logout names.
-    if tag_value(answer, 35) == "A" or TOO_LOW.search(tag_value(answer, 58)):
+    if tag_value(answer, 35) == "A" or read_wanted_number(answer, (sequence_number(logon) or 0) + 1):
         return None
     if not answer:
         text = "ask it to check its settings for our CompIDs, FIX version, address and certificate"

@@ -35,6 +35,7 @@ from adapters.links.fix.child import EngineChild, EngineReject, FixSessionCounte
 from adapters.links.fix.frames import FREE
 from adapters.links.fix.logon_diagnosis import list_reset_faults
 from adapters.links.fix.proxy import FixProxy
+from adapters.links.fix.sequence_gaps import list_gap_faults
 from adapters.links.fix.settings import FixLinkSettings, FixSession, check_sessions
 from adapters.links.fix.store import locate_store, read_next_numbers
 
@@ -207,7 +208,9 @@ class FixLink:
         found = self._front.faults()
         for client, session in self._sessions.items():
             store = locate_store(self._state_dir, session.sender_comp_id)
-            found |= list_reset_faults(store, session.name, client)
+            found |= list_reset_faults(store, session.name, client) | list_gap_faults(
+                store, session.name, client
+            )
         return found
 
     def has_new_faults(self) -> bool:

@@ -6,7 +6,15 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from adapters.clock import current_time
-from adapters.links.fix.field_scanner import COUNTED_UP, HEAD_BYTES_MAX, TOO_LOW, tag_value
+from adapters.links.fix.field_scanner import (
+    COUNTED_UP,
+    HEAD_BYTES_MAX,
+    TOO_LOW,
+    calls_number_too_low,
+    read_wanted_number,
+    sequence_number,
+    tag_value,
+)
 from adapters.links.fix.logon import Logon
 from adapters.links.fix.rejected_logons import sanitize_for_log
 from adapters.links.fix.reset_record import ResetState, read_reset_record
@@ -66,23 +74,33 @@ def diagnose_engine_rejection(
     return reason
 
 
-def diagnose_sequence_logout(message: bytes, session: FixSession) -> str | None:
+def diagnose_sequence_logout(message: bytes, session: FixSession, answer_to_reset: int) -> str | None:
     """Explain a client's Logout that calls our sequence number too low; None for other messages.
 
     Our Logon response sets 141=Y only if the client's Logon does. A Logon does not show the number expected:
     it is also above 1 after failed attempts, and a reset would lose the client's queued messages. QuickFIX
     also takes an unsolicited 141=Y for a new logon, so both engines would loop. The Logout does show the
     number, and the engine continues with it: see `SequenceResetPolicy`.
+
+    answer_to_reset: the number under which a Logout means, in any words, that the client has not reset.
     """
-    text = tag_value(message, 58) if _LOGOUT in message[:HEAD_BYTES_MAX] else ""
-    if "too low" not in text:
+    if _LOGOUT not in message[:HEAD_BYTES_MAX]:
         return None
+    is_explicit = calls_number_too_low(message)
+    if not is_explicit and sequence_number(message) != answer_to_reset:
+        return None
+    wanted = read_wanted_number(message, 1)
+    if not (is_explicit or wanted):
+        return (
+            "the client has logged out on our first logon after a reset: if it has not reset too, ask it to "
+            "reset the numbers on both sides (141=Y)"
+        )
     too_low = "our sequence number (tag 34) is too low for the client"
     if "logon" not in session.reset_on:
-        if TOO_LOW.search(text):
+        if wanted:
             return None  # the engine continues with that number
         return f"{too_low}: ask the client to reset the numbers on both sides (141=Y)"
-    if TOO_LOW.search(text):
+    if wanted:
         return (
             f"{too_low}: it did not reset its numbers, but its next logon will succeed. Remove reset_on "
             "from its file, or ask the client to reset its own numbers at each logon (141=Y)"

@@ -37,6 +37,7 @@ from adapters.links.fix.admission import (
 from adapters.links.fix.certificates import expires_soon, expiry_date
 from adapters.links.fix.characters import build_transcoder
 from adapters.links.fix.envelope import wrap_message
+from adapters.links.fix.field_scanner import sequence_number
 from adapters.links.fix.initiated_connections import (
     connect_to_client,
     diagnose_client_rejection,
@@ -59,7 +60,6 @@ from adapters.links.fix.logon_diagnosis import (
 from adapters.links.fix.rejected_logons import LogonRejectedError, RejectedFixLogonLog
 from adapters.links.fix.relay import FixStreamSplitter, MessageTooLongError, Rewrite, relay_messages
 from adapters.links.fix.resend_requests import ResendRequestLimiter, build_placeholder
-from adapters.links.fix.sequence_gaps import LostMessageLog
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import CHUNK, ByteStream, TcpStream, TlsError, TlsStream
 from adapters.messages import CodedText
@@ -75,7 +75,10 @@ _Place = tuple[str, int] | str  # a listening address, or the name of a client t
 
 @dataclass(eq=False, slots=True)
 class _Connection:
-    """The state of one open connection. session: set once the client is identified."""
+    """The state of one open connection. session: set once the client is identified.
+
+    answer_to_reset: the number of the client's next message, if our Logon had the number 1 and its own not.
+    """
 
     task: asyncio.Task[None]
     plain: TcpStream
@@ -83,6 +86,7 @@ class _Connection:
     peer: str
     port: int
     session: FixSession | None = None
+    answer_to_reset: int = 0
 
 
 class EngineAddress:
@@ -119,7 +123,6 @@ class FixProxy:
         self._refused = RejectedFixLogonLog()
         self._shown: dict[str, Certificate] = {}  # presented by each client at its last connection
         self._engines: defaultdict[FixSession, EngineAddress] = defaultdict(EngineAddress)
-        self._left_out = LostMessageLog()
         self.has_new_faults = False  # since `faults` was last called
         self.free: Callable[[str], Awaitable[None]] | None = None  # ends a client's connection if it is dead
         self.held_off: set[str] = set()  # clients that an operator has logged off
@@ -193,7 +196,7 @@ class FixProxy:
         return self._refused.last()
 
     def faults(self) -> dict[str, str]:
-        """Return access problems, expiring certificates and lost messages, keyed by subject."""
+        """Return access problems and expiring certificates, keyed by subject."""
         self.has_new_faults = False
         found = {
             f"{session.client}/{about}": f"client {session.client}: {text}"
@@ -205,7 +208,7 @@ class FixProxy:
                 found[f"{client}/client certificate"] = CodedText(
                     "link_certificate_expiring", client=client, day=expiry_date(shown)
                 )
-        return found | self._left_out.faults()
+        return found
 
     def _hang_up(self, connections: Iterable[_Connection]) -> None:
         for connection in connections:
@@ -293,6 +296,8 @@ class FixProxy:
             refusal = diagnose_engine_rejection(answer, logon, session, is_double=is_double)
             if refusal is not None:
                 self._refuse(connection, refusal)
+            elif sequence_number(answer) == 1 < int(logon.value(34)):
+                connection.answer_to_reset = int(logon.value(34)) + 1
             await connection.stream.write(to_client.feed(answer))  # more may have come with it
             placeholder = build_placeholder(logon.plain) if refusal is None else b""
             await engine.write(placeholder + to_engine.feed(more))  # quickfix ignores what comes with a logon
@@ -319,10 +324,10 @@ class FixProxy:
         data, requests, written = session.data_fields, ResendRequestLimiter(first), build_transcoder(session)
 
         def on_incoming(message: bytes) -> bytes:
-            if left_out := requests.on_message(message):
-                self._left_out.record(session.client, left_out)
-                self.has_new_faults = True
-            if session.role == "acceptor" and (reason := diagnose_sequence_logout(message, session)):
+            requests.on_message(message)
+            if is_acceptor and (
+                reason := diagnose_sequence_logout(message, session, connection.answer_to_reset)
+            ):
                 self._refuse(connection, reason)
             return wrap_message(message, data) + build_placeholder(message)
 
@@ -355,9 +360,10 @@ class FixProxy:
                 self._shown[session.client] = client.peer[0]
             logon_of_ours = partial(add_credentials, *load_credentials(session))
             to_engine, to_client = self._cutters(session, connection, logon_of_ours)
-            await client.write(to_client.feed(await read_first_message(engine)))
+            logon = await read_first_message(engine)
+            await client.write(to_client.feed(logon))
             answer = await read_logon_response(client)
-            if reason := diagnose_client_rejection(answer):
+            if reason := diagnose_client_rejection(answer, logon):
                 self._refuse(connection, reason)
             await engine.write(to_engine.feed(answer))
             await relay_messages(client, engine, to_engine, to_client)

@@ -16,7 +16,6 @@ from adapters.links.fix.field_scanner import (
     session_fields,
     tag_value,
 )
-from adapters.links.fix.sequence_gaps import GapTracker, Numbers
 
 _REQUEST = b"\x0135=2\x01"
 _TO_THE_END = re.compile(rb"\x0116=0+(?=\x01)")
@@ -24,30 +23,24 @@ _LENGTH = re.compile(rb"\x019=\d+\x01")
 
 
 class ResendRequestLimiter:
-    """Tracks sequence gaps on one FIX connection, and limits our ResendRequests to them."""
+    """Notes which messages the engine has queued on one connection, to leave them out of its requests."""
 
     def __init__(self, logon: bytes = b"") -> None:
         self.on_logon(logon)
 
     def on_logon(self, logon: bytes) -> None:
         """Restart tracking at a client's Logon, whose sequence numbers may have been reset."""
-        self._last = self._logon = sequence_number(logon) or 0
+        self._last = sequence_number(logon) or 0
         self._after_gaps = [self._last]  # sequence numbers that may follow a gap
-        self._missing = GapTracker()
 
-    def on_message(self, message: bytes) -> Numbers:
-        """Record a client's message; return the sequence numbers since logon that will never arrive.
-
-        A garbled message does not count: the engine skips and requests it. A gap before the Logon is ignored,
-        since it may consist of failed Logons alone.
-        """
+    def on_message(self, message: bytes) -> None:
+        """Record a client's message. A garbled one does not count: the engine skips and requests it."""
         number = sequence_number(message) or 0
         if not is_well_framed(message):
-            return ()
+            return
         if number > self._last + 1:
             self._after_gaps.append(number)
         self._last = max(self._last, number)
-        return self._missing.on_message(message, number)
 
     def narrow(self, message: bytes) -> bytes:
         """Limit an open-ended ResendRequest to the gap; return other outgoing messages unchanged."""
@@ -56,9 +49,7 @@ class ResendRequestLimiter:
         first, last = (int(tag_value(message, tag) or 0) for tag in (7, 16))
         behind = [number for number in self._after_gaps if number > first]
         if last or len(behind) != 1:  # several gaps: one response fills them all
-            self._missing.on_resend_request(range(max(first, self._logon + 1), (last or self._last) + 1))
             return message
-        self._missing.on_resend_request(range(max(first, self._logon + 1), behind[0]))
         head, _, body = message.partition(b"\x0135=")
         body = _TO_THE_END.sub(b"\x0116=%d" % (behind[0] - 1), b"35=" + body[: body.rfind(b"\x0110=") + 1], 1)
         whole = _LENGTH.sub(b"\x019=%d\x01" % len(body), head + b"\x01", 1) + body

@@ -107,6 +107,8 @@ class SessionCommands:
     def check_resend_request(self, raw: bytes) -> None:
         """End the connection if a ResendRequest shows a reset, so that no old message is sent again."""
         verdict = self._book.resets.judge_resend_request(raw, self._book.taken.number())
+        if verdict is not ResetVerdict.CONTINUE:
+            self._book.gaps.undo_logon()
         if verdict is ResetVerdict.RESTART:
             self._follow_client_reset()
         elif verdict is ResetVerdict.REJECT:
@@ -276,6 +278,7 @@ class SessionCommands:
         if lost:
             self._book.resends.add(lost)
         self._session.lookup().reset()
+        self._book.gaps.check_epoch()
         return len(lost)
 
     def _let_in(self) -> None:

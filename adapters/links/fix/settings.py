@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
-from datetime import date, datetime, time
+from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -16,6 +16,7 @@ from adapters.links.fix.access_settings import FixAccessSettings
 from adapters.links.fix.field_scanner import DataFields, read_first_sending
 from adapters.links.fix.reset_record import RESET_RECORD, record_move
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule, Weekday
+from adapters.links.fix.sequence_gaps import GAP_RECORD, KEPT_SECONDS, list_losses
 from adapters.links.fix.store import STORED, PowerCutRecovery, locate_store, restore_backup_epoch
 from adapters.links.fix.store_size import measure_overgrown_store
 from adapters.messages import CodedText
@@ -159,7 +160,18 @@ class FixLinkSettings(FixAccessSettings):
     @override
     def replicated_files(self, client: str, state: Path) -> ReplicatedFiles:
         """Return the session's store. A number counts as used only if its message is copied too."""
-        parts = ("session", RESET_RECORD, STORED, "taken", "again", "seqnums", "sent", "header", "body")
+        parts = (
+            "session",
+            RESET_RECORD,
+            GAP_RECORD,
+            STORED,
+            "taken",
+            "again",
+            "seqnums",
+            "sent",
+            "header",
+            "body",
+        )
         folder = locate_store(Path(), self.sender_comp_id)
         patterns = tuple(str(folder / f"{self.name}.{part}") for part in parts)
         return ReplicatedFiles(state, patterns, logs=(".sent", ".header", ".body"))
@@ -181,6 +193,12 @@ class FixLinkSettings(FixAccessSettings):
         if not size or self.start_time is not None:
             return ()
         return (CodedText("finding_fix_store", client=client, megabytes=round(size / 1_000_000)),)
+
+    @override
+    def list_losses(self, state: Path) -> list[datetime]:
+        """List when messages in the session's gaps were given up, within the last 30 days."""
+        losses = list_losses(locate_store(state, self.sender_comp_id), self.name, KEPT_SECONDS)
+        return [datetime.fromtimestamp(one.at, UTC) for one in losses]
 
     @override
     def prepare_recovery(self, state: Path) -> None:

@@ -279,6 +279,13 @@ def read_contents(connection: sqlite3.Connection, source: str, client: str) -> l
     return fetch_all(connection, declare(query, "submission raw", text=1), source, client)
 
 
+def was_received_before(connection: sqlite3.Connection, source: str, client: str, time: int) -> bool:
+    """Return whether a client has sent a message before a time."""
+    query = """SELECT 1 FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE source = ? AND submission.client = ? AND received < ?"""
+    return bool(fetch_all(connection, declare(query, "submission raw", text=1), source, client, time))
+
+
 def contents_with_parts(
     connection: sqlite3.Connection, source: str, client: str
 ) -> list[tuple[str, str, bytes]]:

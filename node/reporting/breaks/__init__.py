@@ -34,6 +34,7 @@ The work queue:
     queue_models, queue_item_builder      an item, with its deadline, market and amount
     queue_items                           breaks and rejected messages
     waiting_items, incomplete_items       messages that wait for a code, or for their other parts
+    lost_message_items                    messages that never arrived, and the trades that they may concern
     settlement_queue                      collects all settlement items
     settlement_items, unsettled_items     instructions that are held, failing or overdue
     position_items, conflict_items        questions that hold a trade; contradictions of a firm's own message

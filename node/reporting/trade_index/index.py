@@ -190,6 +190,15 @@ class TradeIndex:
         )
         return self._joined(written, institution, lambda one: one.would_fail)
 
+    def list_unsettled(self, institution: str, day: date) -> list[IndexedTrade]:
+        """List the trades that settle on a day or later, are open, or would fail to settle."""
+        where = f"(settlement_date >= ?2 OR would_fail = 1 OR {_IS_OPEN}) AND {_OF_INSTITUTION}"
+        return self._joined(
+            self._written(where, institution, day),
+            institution,
+            lambda one: one.trade.settlement_date >= day or one.would_fail or one.trade.is_open,
+        )
+
     def list_opened_before(
         self, institution: str, position: int, counterparty: str, days: tuple[date, date, date]
     ) -> list[str]:

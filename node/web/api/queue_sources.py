@@ -8,6 +8,7 @@ from node.reporting.books.book_items import add_book_items
 from node.reporting.breaks.book_models import BooksStatus
 from node.reporting.breaks.dismissals import drop_dismissed
 from node.reporting.breaks.incomplete_items import list_incomplete_items
+from node.reporting.breaks.lost_message_items import LostMessageItems
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.relationship_items import list_relationship_items
@@ -37,6 +38,7 @@ class CachingListers:
     approvals: ApprovalItems = field(default_factory=ApprovalItems)
     settlement: SettlementQueue = field(default_factory=SettlementQueue)
     uploads: UnsentUploadItems = field(default_factory=UnsentUploadItems)
+    losses: LostMessageItems = field(default_factory=LostMessageItems)
 
 
 @dataclass(kw_only=True)
@@ -106,6 +108,7 @@ ITEM_SOURCES: Final[tuple[ItemSource, ...]] = (
         reading.builder, list_unknown_answer_items(reading.builder, reading.rejected.answers)
     ),
     lambda reading: reading.listers.uploads.list_items(reading.builder),
+    lambda reading: reading.listers.losses.list_items(reading.builder, reading.index),
     _unless_dismissed(list_waiting_items),
     _unless_dismissed(list_incomplete_items),
     _unless_dismissed(list_people_items),

@@ -1,13 +1,16 @@
-"""Which logons and resend requests show that a FIX client has reset its numbers, and what follows."""
+"""Which logons and resend requests show that a FIX client has reset its numbers, and what is lost."""
 
+import os
 from functools import partial
 from pathlib import Path
 
 import pytest
 from scenes.peers.fix_peers import fix_text
 
+from adapters.links.fix.field_scanner import read_wanted_number
 from adapters.links.fix.logon_diagnosis import list_reset_faults
 from adapters.links.fix.reset_record import record_move
+from adapters.links.fix.sequence_gaps import SessionGaps, list_gap_faults
 from adapters.links.fix.store import StoredWatermark
 from adapters.links.fix.unannounced_resets import ResetVerdict, UnannouncedResets
 
@@ -143,3 +146,81 @@ def test_a_request_for_confirmed_messages_is_served_with_an_alarm(
 def test_the_record_of_an_earlier_release_is_read(tmp_path: Path, line: str, verdict: str):
     (tmp_path / "S.moved").write_text(line)
     assert play(tmp_path, "A3")[0] == verdict
+
+
+def play_gaps(folder: Path, steps: str) -> str:
+    """Return the alarm's text. A step is a word, or `TYPE:NUMBER:EXPECTED`; a SequenceReset adds `:NEW`."""
+    (epoch := folder / "S.session").touch()
+    gaps = SessionGaps(folder, "S", lambda: None)
+    for step in steps.split():
+        kind, *numbers = step.split(":")
+        if kind == "reset":
+            os.utime(epoch, ns=(epoch.stat().st_mtime_ns + 10**9,) * 2)
+        elif kind == "restart":
+            gaps = SessionGaps(folder, "S", lambda: None)
+        elif not kind[0].isdigit() and kind != "A":
+            getattr(gaps, kind)(*map(int, numbers))
+        else:
+            number, expected, following, *_ = *numbers, ""
+            raw = fix_text((35, kind[0]), (34, number))
+            if kind != "A":
+                gaps.on_message(raw.replace(b"10=", b"10=9") if kind.endswith("?") else raw, int(expected))
+            gaps.on_admin_message(kind, int(number), int(expected), following)
+    return "".join(list_gap_faults(folder, "S", "c").values())
+
+
+RESET = "reset A:1:1"
+
+
+@pytest.mark.parametrize(
+    ("steps", "lost"),
+    [
+        (f"8:2:2 on_logout:3 {RESET}", ""),
+        # a reset, whenever it comes
+        (f"0:5:2 on_logout:2 {RESET}", "messages 2 to 4"),
+        (f"5:3:2 on_logout:2 restart {RESET}", "message 2"),
+        (f"0:5:2 restart {RESET} restart", "messages 2 to 4"),
+        ("0:5:2 reset restart", "messages 2 to 4"),
+        ("0:5:2 reset on_logout:1", "messages 2 to 4"),
+        (f"0:5:2 8:6:2 3:7:2 0:8:2 on_logout:2 restart {RESET}", "messages 2 to 4 and 6 to 7"),
+        (f"0:5:2 8:2:2 on_logout:3 {RESET}", "messages 3 to 4"),
+        (f"A:5:2 on_logout:2 {RESET}", "messages 2 to 4"),
+        (f"0:5:2 4:2:2:3 on_logout:3 {RESET}", "messages 2 to 4"),
+        (f"8?:5:2 on_logout:2 {RESET}", ""),  # garbled
+        # a gap fill
+        ("0:5:2 4:2:2:6", "messages 2 to 4"),
+        ("8:5:2 4:2:2:5 advance:6", "messages 2 to 4"),
+        ("8:5:2 4:2:2:6", "messages 2 to 5"),
+        ("0:5:2 on_logout:2 restart A:8:2 4:2:2:9", "messages 2 to 4"),
+        (f"A:5:2 4:2:2:6 on_logout:6 {RESET}", ""),
+        pytest.param(f"0:5:2 4:2:2:{'9' * 5_000} 4:2:2:3 8:3:3 4:4:4:6", "", id="NewSeqNo is no number"),
+        # a resend
+        (f"0:5:2 on_logout:2 restart A:6:2 8:2:2 4:3:3:7 on_logout:7 {RESET}", ""),
+        ("0:3:2 8:2:2 0:4:4 0:7:5 4:5:5:8", "messages 5 to 6"),
+        # the ends count from different resets
+        (f"A:25:20 8:26:20 undo_logon on_logout:20 {RESET}", ""),
+        (f"0:5:2 on_logout:2 A:25:2 undo_logon on_logout:2 {RESET}", "messages 2 to 4"),
+        (f"reset A:9:1 8:10:1 undo_reset on_logout:1 {RESET}", ""),
+        ("0:5:2 on_logout:2 reset A:6:1 undo_reset on_logout:2", ""),
+        (f"0:5:2 on_logout:2 reset A:6:1 undo_reset on_logout:2 {RESET}", "messages 2 to 4"),
+    ],
+)
+def test_which_messages_of_a_gap_are_reported_as_lost(tmp_path: Path, steps: str, lost: str):
+    assert play_gaps(tmp_path, steps).partition(" never arrived")[0] == (lost and f"client c: its {lost}")
+
+
+@pytest.mark.parametrize(
+    ("fields", "wanted"),
+    [
+        ({58: "MsgSeqNum too low, expecting 7 but received 1"}, 7),
+        ({58: "MsgSeqNum too low, expecting 7 but received 1", 789: "8"}, 8),
+        ({58: "MsgSeqNum too low, expecting 7 but received 1", 789: "x"}, 7),
+        ({58: "below the expected number", 789: "11"}, 11),
+        ({1409: "9", 789: "7"}, 7),
+        ({58: "Sequence Too Low", 789: "7"}, 7),
+        ({58: "end of day", 789: "10"}, None),
+        ({1409: "9"}, None),
+    ],
+)
+def test_the_number_that_a_logout_asks_for(fields: dict[int, str], wanted: int | None):
+    assert read_wanted_number(fix_text((35, "5"), *fields.items()), 10) == wanted

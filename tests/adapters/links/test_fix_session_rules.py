@@ -13,7 +13,6 @@ from scenes.tooling.waits import until
 
 from adapters.links.fix.link import FixLink
 from adapters.links.fix.resend_requests import build_placeholder
-from adapters.links.fix.sequence_gaps import GapTracker
 
 pytest.importorskip("quickfix")
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -300,15 +299,6 @@ async def test_a_dead_connection_keeps_nobody_out(client: Client) -> None:
     again.write(again.framed("8", (17, "B")))
     await until(lambda: client.stored() == ["A", "B"])
     await again.close()
-
-
-@pytest.mark.process
-async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
-    """Python refuses to read thousands of digits, and that must not end the link."""
-    missing = GapTracker()
-    missing.on_resend_request(range(2, 4))
-    assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "9" * 5_000)), 2) == ()
-    assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)
 
 
 @pytest.mark.process

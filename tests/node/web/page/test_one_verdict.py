@@ -12,9 +12,12 @@ from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.nodes.scene import until
 from scenes.page.break_views import viewed
 from scenes.page.page_views import viewing
+from scenes.peers.fix_peers import fix_text
 from scenes.settlement.instructed_custodians import list_sent_to, status
 from scenes.trading.corrected_tariffs import plain
 
+from adapters.links.fix.sequence_gaps import SessionGaps
+from adapters.links.fix.settings import FixLinkSettings
 from node.consortium.setup.cut_offs import CutOff
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
@@ -174,6 +177,35 @@ async def test_a_block_that_lacks_a_message_is_listed_until_it_is_complete(tmp_p
             assert WorkQueueReader(BROKER).read(view, index, soon, 60).items == ()
         await desks.state(INVESTOR, "MT514", "M2", fund=second)
         assert read_queue(desks, soon).items == ()
+
+
+async def test_lost_fix_messages_name_the_unsettled_trades_of_their_session(tmp_path):
+    async with open_desks(tmp_path) as desks:
+        link = FixLinkSettings(sender_comp_id="YAKUJO", target_comp_id="MANAGER", port=9876)
+        await agree(desks, BLOCK)
+        await desks.state(INVESTOR, "J", "OPEN", block=replace(BLOCK, price=7), order="ORDER2")
+        await desks.state(INVESTOR, "J", "GONE", block=replace(BLOCK, price=8), order="ORDER3")
+        await desks.state(
+            INVESTOR, "J", "X", action=CANCEL, earlier="GONE", block=replace(BLOCK, price=8), order="ORDER3"
+        )
+        for fund in BLOCK.funds:
+            await desks.state(
+                INVESTOR, "MT514", f"MT{fund}", fund=fund, block=replace(BLOCK, price=9), order="ORDER4"
+            )
+        (store := desks.node.settings.data_folder / "fix").mkdir()
+        gaps = SessionGaps(store, link.name, lambda: None)
+        gaps.on_message(fix_text((35, "0"), (34, "5")), 2)
+        gaps.give_up()
+        desks.node.clients = tuple(
+            one.model_copy(update={"link": link}) if one.name == "manager-desk-fix" else one
+            for one in desks.node.clients
+        )
+        [item] = (one for one in desks.queue(INVESTOR) if one.group == "lost")
+        assert sorted(name for name, _ in item.cited) == ["M-ORDER1", "OPEN"]
+        assert ("2 unsettled trades" in item.title.en, item.dismissible) == (True, item.key)
+        assert not [one for one in desks.queue(BROKER) if one.group == "lost"]
+        async with viewing(desks.node, lambda: FRIDAY) as page:
+            assert "through manager-desk-fix before" in await page.text("/")
 
 
 @pytest.mark.starts_at(TUESDAY.isoformat())
