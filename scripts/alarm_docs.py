@@ -10,6 +10,7 @@ from typing import Literal
 from pydantic import BaseModel
 
 from adapters.messages import TEXTS
+from node.operations.monitoring.alarm_owners import Owner
 from node.operations.monitoring.current_alarms import KINDS_FILE
 from node.operations.monitoring.metrics import METRICS
 
@@ -29,6 +30,10 @@ not find `yakujo`, [define the alias](../operators/run.md#install-it-as-a-servic
 A [notice by mail or webhook](../operators/run.md#send-alarms-by-webhook-or-mail) has the same text, and the
 alarm's kind. Most alarms clear when their cause is gone. These stay, because they are evidence or need a
 decision: {persistent}.
+
+A standby reports only what it checks itself. All other alarms end on a host that becomes the standby, and
+the new active host raises those whose cause remains. A standby's kinds are:
+{of_standby}.
 
 {alarms}
 ## Findings that are not alarms
@@ -69,6 +74,8 @@ URGENCIES: dict[Urgency, str] = {
 class AlarmKind(BaseModel, extra="forbid"):
     """A kind of alarm, as KINDS_FILE defines it."""
 
+    owner: Owner
+    parts: dict[str, Owner] = {}
     urgency: Urgency
     meaning: str
     remedy: str
@@ -96,6 +103,11 @@ def page() -> str:
     catalogue = Catalogue.model_validate(tomllib.loads(KINDS_FILE.read_text(encoding="utf-8")))
     return TEMPLATE.format(
         persistent=", ".join(f"`{name}`" for name, kind in catalogue.alarms.items() if kind.persists),
+        of_standby=", ".join(
+            f"`{name}`"
+            for name, kind in sorted(catalogue.alarms.items())
+            if kind.owner is not Owner.ACTIVE_HOST
+        ),
         alarms="\n".join(_render_alarms(catalogue, urgency) for urgency in URGENCIES),
         findings="".join(_render_findings(catalogue)),
         alerts="".join(_render_alerts()),

@@ -5,18 +5,15 @@
 With --only-stuck, for a check whose failure kills the node, only what a restart can end counts.
 """
 
-import shutil
 import sys
 from pathlib import Path
 
-from adapters.clock import epoch_seconds
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import SettingsError, load_valid_settings, load_without_clients
-from node.reporting.inspection.heartbeat import read_heartbeat
+from node.reporting.inspection.liveness import STUCK_SECONDS, measure_silence
 
-SILENT_SECONDS_MAX = 120  # as WatchdogSec in yakujo.service
-FULL_BYTES = 1024**2
+SILENT_SECONDS_MAX = STUCK_SECONDS
 
 
 def find_fault() -> str | None:
@@ -24,12 +21,7 @@ def find_fault() -> str | None:
     settings, _ = load_valid_settings(Path(NODE_FILE).absolute())
     if not is_running(settings.data_folder):
         return "the node is not running"
-    heartbeat = read_heartbeat(settings.data_folder)
-    if heartbeat is None:
-        return "the node is starting"
-    if epoch_seconds() - heartbeat.written > SILENT_SECONDS_MAX:
-        return f"the node has written no heartbeat for over {SILENT_SECONDS_MAX} seconds"
-    return None
+    return "the node is starting" if measure_silence(settings.data_folder) is None else find_hang()
 
 
 def find_hang() -> str | None:
@@ -38,13 +30,9 @@ def find_hang() -> str | None:
         folder = load_without_clients(Path(NODE_FILE).absolute()).data_folder
     except SettingsError:  # the node runs on with the settings that it has, and could not start again
         return None
-    # The node is starting, for example migrating its store, which takes as long as it takes.
-    if not is_running(folder) or read_heartbeat(folder) is None:
-        return None
-    # A full disk takes no heartbeat, and a restart frees nothing.
-    if shutil.disk_usage(folder).free < FULL_BYTES:
-        return None
-    return find_fault()
+    if (measure_silence(folder) or 0) > SILENT_SECONDS_MAX:
+        return f"the node has completed no work for over {SILENT_SECONDS_MAX} seconds"
+    return None
 
 
 if __name__ == "__main__":

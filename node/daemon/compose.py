@@ -23,7 +23,6 @@ from node.consortium.watchdog.state import WatchdogState
 from node.core.base.event_fanout import EventFanout
 from node.core.base.garbage_collection import rare_collections
 from node.core.base.named_tasks import NamedTask, run_together
-from node.core.base.systemd import feed_watchdog
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger
 from node.core.store.disk_space import suppress_disk_full
@@ -64,6 +63,7 @@ from node.onboarding.shadow.intake import ShadowIntake
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
 from node.operations.monitoring.alarm_monitor import AlarmMonitor
+from node.operations.monitoring.alarm_owners import end_orphaned_alarms
 from node.operations.monitoring.metrics_endpoint import metrics_server, serve_metrics
 from node.operations.monitoring.notifier import run_notifier
 from node.operations.monitoring.status_sampler import StatusSampler
@@ -103,6 +103,7 @@ from node.reporting.inspection.heartbeat import (
     delete_heartbeat,
     write_heartbeats,
 )
+from node.reporting.inspection.liveness import report_life
 from node.reporting.trade_index.background_update import purge_destroyed_days
 from node.web.api.service import ApiService, build_api
 from node.web.page.api_exports import export_for_api
@@ -138,7 +139,7 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
             async with asyncio.TaskGroup() as group:
                 group.create_task(found.guard.run(), name="guard")
                 group.create_task(ledger.run(), name="mirror")
-                group.create_task(feed_watchdog(lambda: _probe_store(store)), name="watchdog of systemd")
+                group.create_task(report_life(settings.data_folder, lambda: _probe_store(store)), name="life")
                 group.create_task(serve_metrics(metrics), name="metrics")
                 _keep_running(group, settings, "telemetry", partial(send_metrics, collector, sampler))
                 _keep_running(group, settings, "notices", partial(run_notifier, settings, zone, sampler))
@@ -232,6 +233,7 @@ async def serve(
     is_ledger_safe: Callable[[], bool] = lambda: False,
 ) -> None:
     """Build the pipelines and links, and run all their tasks. others, taken_over: get reloaded settings."""
+    await end_orphaned_alarms(settings, store)
     changed, workers = EventFanout(to_publish := asyncio.Event()), make_workers(settings, network)
     apply = partial(build_replica, settings, network, ring, store, ledger, records=record_handlers(settings))
     built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)

@@ -31,9 +31,9 @@ from node.daemon.standby import Standby
 from node.daemon.standby_commands import StandbyCommands
 from node.daemon.startup import LedgerAttachment
 from node.daemon.takeover_hooks import before_serving, record_handlers
-from node.daemon.upgrade_finalizer import forget_awaited_hosts
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
+from node.operations.monitoring.alarm_owners import end_orphaned_alarms
 from node.pipeline.clients.settings_digests import LoadedDigests
 from node.pipeline.clients.settings_files import KNOWN_FILE
 from node.pipeline.publishing.block_builder import BlockKey
@@ -52,6 +52,7 @@ from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import collect_sessions, write_heartbeats
+from node.reporting.inspection.upgrade_status import save_awaited_hosts
 from node.reporting.trade_index.background_update import purge_destroyed_days
 from node.workflow.users.roster import Roster
 
@@ -125,7 +126,8 @@ class HostRoles:
         folder = self.current().data_folder
         (folder / KNOWN_FILE).unlink(missing_ok=True)  # it describes the active role
         Roster(folder).forget_records()
-        await self.store.write(forget_awaited_hosts)
+        await self.store.write(partial(save_awaited_hosts, hosts=()))  # a standby decides no upgrade
+        await end_orphaned_alarms(self.current(), self.store)
         commands = StandbyCommands(self.current, self.apply_settings, self.ring, self.store, self.ledger)
         async with asyncio.TaskGroup() as group:
             orders = group.create_task(serve_requests(folder, commands.answer), name="orders")

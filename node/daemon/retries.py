@@ -13,12 +13,12 @@ from node.core.store.set_aside import (
     WorkItem,
     WorkKind,
     clear_other_alarms,
-    clear_replayed_alarms,
     dismiss,
     list_failed,
     remove,
     savepoint,
     set_aside,
+    update_replayed_alarms,
 )
 from node.core.store.store import STORE_FILE, Store
 from node.daemon.reload import OperatorResult
@@ -68,6 +68,8 @@ class FailedWorkRetrier:
         started = epoch_microseconds()
         await self._caught_up.wait()
         failed = await self._store.write(list_failed)
+        if any(one.item.detail == REPLAYED for one in failed):  # a standby has no alarm for these
+            await self._store.write(update_replayed_alarms)
         # Matching was already retried, before the ledger was read.
         earlier = (one.item for one in failed if one.noted < started and one.item.detail != REPLAYED)
         await self._retry([item for item in earlier if item.kind is not WorkKind.MATCHING])
@@ -95,7 +97,7 @@ class FailedWorkRetrier:
                 refused=(f"{name} names no replayed message: see `yakujo node retry --list`",)
             )
         result = await self._retry_and_report(items)
-        await self._store.write(clear_replayed_alarms)
+        await self._store.write(update_replayed_alarms)
         return result
 
     async def _retry_and_report(self, items: Sequence[WorkItem]) -> OperatorResult:
@@ -204,5 +206,5 @@ def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:
         )
     dismiss(connection, item)
     record_dismissal(connection, item)
-    clear_replayed_alarms(connection)
+    update_replayed_alarms(connection)
     return OperatorResult(done=(f"{name}: dismissed {item.subject}",))

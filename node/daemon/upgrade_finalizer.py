@@ -24,7 +24,6 @@ from node.daemon.host_monitor import HostReport, host_address
 from node.daemon.reload import OperatorResult
 from node.operations.monitoring.connectivity import find_unreachable_members
 from node.pipeline.publishing.host_state import has_standby
-from node.pipeline.publishing.suspension import SUSPENDED
 from node.pipeline.publishing.upgrade_state import (
     FINAL,
     UpgradeState,
@@ -223,13 +222,6 @@ class UpgradeFinalizer:
     def _is_published(self, connection: sqlite3.Connection, upgrade: UpgradeState) -> bool:
         has_versions = self._state.installed.get(self._sp) == self._handlers.deferral.versions.ids
         return is_announced(connection, self._sp, upgrade) and (has_versions or not upgrade.is_final)
-
-
-def forget_awaited_hosts(connection: sqlite3.Connection) -> None:
-    """Drop what a host has found while it was active. A standby decides nothing about the upgrade."""
-    save_awaited_hosts(connection, ())
-    for prefix in (_ALARM, SUSPENDED):
-        sync_alarms(connection, prefix, {})
 
 
 def _list_awaited(upgrade: UpgradeState, hosts: dict[str, AwaitedHost]) -> list[AwaitedHost]:

@@ -5,7 +5,6 @@ import runpy
 import sys
 from contextlib import ExitStack
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from scenes.nodes.running_node import yakujo
@@ -13,6 +12,7 @@ from scenes.nodes.running_node import yakujo
 from adapters.clock import epoch_seconds
 from node.consortium.setup.data_folder import lock_data_folder
 from node.reporting.inspection.heartbeat import HEARTBEAT_FILE, Heartbeat
+from node.reporting.inspection.liveness import LIFE_FILE
 
 ROOT = Path(__file__).parents[2]
 
@@ -25,7 +25,8 @@ ROOT = Path(__file__).parents[2]
         (None, "", False),  # a long start
         (200, "not running yet", False),  # the heartbeat is the last run's
         (200, "invalid settings", False),
-        (200, "full disk", False),
+        (100, "", False),  # a long job
+        (1, "full disk", False),  # it takes no heartbeat file
     ],
 )
 def test_the_check_of_the_container_unit(tmp_path: Path, monkeypatch, silent, fault, is_killed):
@@ -38,12 +39,13 @@ def test_the_check_of_the_container_unit(tmp_path: Path, monkeypatch, silent, fa
     monkeypatch.setattr(sys, "argv", [script, *options])
     (data := tmp_path / "node" / "data").mkdir(mode=0o700, exist_ok=True)
     if silent is not None:
-        beat = Heartbeat(pid=os.getpid(), started=0, written=epoch_seconds() - silent)
+        # The heartbeat file needs no writer, so it stays fresh while that is stuck.
+        beat = Heartbeat(pid=os.getpid(), started=0, written=epoch_seconds() - 200 * (fault == "full disk"))
         (data / HEARTBEAT_FILE).write_text(beat.model_dump_json())
+    (data / LIFE_FILE).touch()
+    os.utime(data / LIFE_FILE, (epoch_seconds() - (silent or 200),) * 2)
     if fault == "invalid settings":
         Path("node.toml").write_text("sp = ")
-    if fault == "full disk":
-        monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(free=0))
     with ExitStack() as stack:
         if fault != "not running yet":
             stack.enter_context(lock_data_folder(data))

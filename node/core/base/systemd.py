@@ -3,7 +3,6 @@
 import asyncio
 import os
 import socket
-from collections.abc import Awaitable, Callable
 
 import structlog
 
@@ -34,15 +33,8 @@ async def extend_start_timeout() -> None:
         await asyncio.sleep(START_EXTENSION_SECONDS / 3)
 
 
-async def feed_watchdog(progress: Callable[[], Awaitable[object]]) -> None:
-    """Ping systemd's watchdog each time `progress` completes.
-
-    systemd restarts a service that is silent for WatchdogSec=. Returns at once if there is no watchdog.
-    """
-    microseconds = int(os.environ.get("WATCHDOG_USEC", "0"))
-    if not microseconds or os.environ.get("WATCHDOG_PID", str(os.getpid())) != str(os.getpid()):
-        return
-    while True:
-        await progress()
+def feed_watchdog() -> None:
+    """Ping systemd's watchdog, if this process has one. systemd restarts it after WatchdogSec= of silence."""
+    own = str(os.getpid())
+    if int(os.environ.get("WATCHDOG_USEC", "0")) and os.environ.get("WATCHDOG_PID", own) == own:
         notify("WATCHDOG=1")
-        await asyncio.sleep(microseconds / 4_000_000)

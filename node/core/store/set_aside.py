@@ -127,10 +127,12 @@ def hold_replayed(
         raise_alarm(connection, f"{REPLAYED}/{item.client}", text)
 
 
-def clear_replayed_alarms(connection: sqlite3.Connection) -> None:
-    """Clear the alarm of each client of which no replayed message waits any more."""
+def update_replayed_alarms(connection: sqlite3.Connection) -> None:
+    """Keep an alarm for each client of which a replayed message waits, and for no other."""
     query = "SELECT DISTINCT client FROM set_aside WHERE state = 'waiting' AND detail = ?"
-    kept = {f"{REPLAYED}/{client}" for (client,) in fetch_all(connection, query, REPLAYED)}
+    kept = {f"{REPLAYED}/{client}": client for (client,) in fetch_all(connection, query, REPLAYED)}
+    for key, client in kept.items():
+        raise_alarm(connection, key, CodedText("alarm_replayed", client=client))
     for alarm in active_alarms(connection, f"{REPLAYED}/"):
         if alarm.key not in kept:
             clear_alarm(connection, alarm.key)
@@ -238,7 +240,7 @@ def remove_of_day(connection: sqlite3.Connection) -> Counter[str]:
 def _remove_where(connection: sqlite3.Connection, which: str) -> None:
     for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - not user input
         clear_alarm(connection, f"{ALARM_PREFIX}{name}")
-    clear_replayed_alarms(connection)
+    update_replayed_alarms(connection)
 
 
 def clear_other_alarms(connection: sqlite3.Connection) -> None:

@@ -7,6 +7,7 @@ import tomllib
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 from adapters.clock import current_time
 from adapters.messages import CodedText, code_of
@@ -15,7 +16,8 @@ from node.reporting.inspection.members import describe_expiry
 from node.reporting.inspection.status import UNDELIVERED_SECONDS_MAX, NodeStatus, StatusAlarm
 
 KINDS_FILE = Path(__file__).with_name("alarm_kinds.toml")
-KINDS = tuple(tomllib.loads(KINDS_FILE.read_text(encoding="utf-8"))["alarms"])
+DEFINITIONS: dict[str, dict[str, Any]] = tomllib.loads(KINDS_FILE.read_text(encoding="utf-8"))["alarms"]
+KINDS = tuple(DEFINITIONS)
 """All kinds of alarm. The kind is the part of an alarm's key before the first slash."""
 
 
@@ -43,8 +45,8 @@ def _of_expiry(status: NodeStatus) -> Iterator[StatusAlarm]:
 
 
 def _of_clients(status: NodeStatus) -> Iterator[StatusAlarm]:
-    now = current_time()
-    for queue in status.deliveries:
+    now, is_standby = current_time(), status.host is not None and status.host.role == "standby"
+    for queue in () if is_standby else status.deliveries:  # a standby has only a copy of the queues
         if queue.oldest is not None and (now - queue.oldest).total_seconds() > UNDELIVERED_SECONDS_MAX:
             minutes = round(UNDELIVERED_SECONDS_MAX / 60)
             text = CodedText("alarm_undelivered", client=queue.client, minutes=minutes, remedy=queue.remedy)

@@ -147,7 +147,7 @@ METRICS: tuple[Metric, ...] = (
     ),
     Metric(
         "yakujo_heartbeat_age_seconds",
-        "Seconds since the node's last heartbeat.",
+        "Seconds since the node's writer last completed a job.",
         _alone(lambda status: status.silent_seconds),
         status_field="silent_seconds",
         normal="below 15",

@@ -8,7 +8,6 @@ from adapters.clock import current_time
 from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SALT_BYTES, ActEntry, CapabilitiesEntry, RecordingEntry, SaltEntry
-from node.core.store.alarms import active_alarms, clear_alarm
 from node.pipeline.history.generations import find_salt, record_salt
 from node.pipeline.publishing import capabilities
 from node.pipeline.publishing.outbox import is_queued, queue_first, queue_public
@@ -73,8 +72,6 @@ class AnnouncementHandler:
         names = capabilities.read_names(connection, self._sp)
         if names is None and self._sp not in self._state.installed:
             return FINAL  # a new node has no release to go back to
-        for alarm in active_alarms(connection, "stays queued/"):  # only release 0.10.0 raises and ends these
-            clear_alarm(connection, alarm.key)
         today = current_time(ZoneInfo(self._state.genesis.time_zone)).date()
         return begin_upgrade(connection, self._sp, find_last_open_day(self._state.now, today))
 

@@ -5,6 +5,7 @@ Start here:
 
 The node's status:
     status                             collects `yakujo status`
+    liveness                           the test of life for systemd, the container and the status
     heartbeat, processes, host_status  the running node, its processes and its two hosts
     members, replicas, mirror_status   the members and their clocks; the ledger's replicas and mirror
     upgrade_status                     an upgrade that is not final, and what waits for it

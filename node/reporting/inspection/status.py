@@ -18,7 +18,7 @@ from node.consortium.nats.stream_settings import GROWN_REPLICAS
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.rules_consent import list_unsigned_rules
 from node.consortium.setup.data_folder import is_fresh_from_backup, is_running
-from node.consortium.watchdog.state import GRAVE, WatchdogState
+from node.consortium.watchdog.state import GRAVE, ServerCondition, WatchdogState
 from node.core.base.output_model import OutputModel
 from node.core.base.version import read_release
 from node.core.ledger.block import Block, parse_archived_block
@@ -61,6 +61,7 @@ from node.reporting.inspection.failed_backups import find_backup_failure
 from node.reporting.inspection.failed_notices import find_failed_notices
 from node.reporting.inspection.heartbeat import CatchUpProgress, Heartbeat, OperatorAction, read_heartbeat
 from node.reporting.inspection.host_status import HostStatus, read_host_status
+from node.reporting.inspection.liveness import measure_silence
 from node.reporting.inspection.market_notices import (
     list_market_notices,
     read_departures,
@@ -139,11 +140,11 @@ class NodeStatus(OutputModel):
     blocks. results: counts by finality. expiring: delegations and keys that expire soon. outbox: entries not
     yet on the ledger. in_flight: a block is unconfirmed. arrivals: raw messages by state.
     refused_among_ordered: rejected messages in otherwise accepted files. files: large files being read.
-    silent_seconds: since the last heartbeat. refused_logons, operated: since the start, newest first. guard:
-    the ledger server's watchdog. reading: catch-up progress. awaiting_trust_bank: trades that lack only its
-    affirmation. without_sender: messages of open trades whose sending client is no longer known. waits: the
-    matching version awaited. votes: proposals on which this member has yet to vote. findings: problems that
-    need attention; empty if all is well. coded_findings: the findings with their codes.
+    silent_seconds: since the last sign of life. refused_logons, operated: since the start, newest first.
+    guard: the ledger server's watchdog. reading: catch-up progress. awaiting_trust_bank: trades that lack
+    only its affirmation. without_sender: messages of open trades whose sending client is no longer known.
+    waits: the matching version awaited. votes: proposals on which this member has yet to vote. findings:
+    problems that need attention; empty if all is well. coded_findings: the findings with their codes.
     longest_job_seconds: the writer's, in the last five minutes. due_work: tasks that await their turn.
     host: its role, if it runs with [standby]. archive_disk: the
     disk of archived days, if it is not that of the data folder. unknown_codes: those for which messages wait.
@@ -216,14 +217,17 @@ def read_node_status(
     at, last, alarms = read_ledger_head(connection), _last_block(view), _alarms(connection, running=running)
     clock = read_time_status(connection, network_state.now.voters, own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, network_state.contracts, at.size), _expiring(view)
-    codes = list_awaited_codes(view)
+    codes, silent = list_awaited_codes(view), measure_silence(folder)
+    serving = chain(
+        _queue_findings(view, pulse, queues), _waiting_findings(view, counted["without_sender"], codes)
+    )
     findings = (
-        *map(_finding, _pulse_findings(view, pulse, running=running)),
+        *map(_finding, _pulse_findings(view, pulse, silent, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
         *(StatusFinding(text=one.text, code=one.code, parameters=one.parameters) for one in alarms),
         *map(_finding, chain(time_findings(clock, view.network.time_zone), map(describe_expiry, expiring))),
         *map(_finding, chain(list_version_warnings(network_state, at.size), _store_findings(view, queues))),
-        *map(_finding, _waiting_findings(view, counted["without_sender"], codes)),
+        *map(_finding, () if is_following(connection) else serving),  # a standby serves no client
     )
     return NodeStatus(
         sp=view.settings.sp,
@@ -233,6 +237,7 @@ def read_node_status(
         votes=tuple(list_open_votes(network_state, view.settings.sp)),
         market_notices=() if is_brief else _market_notices(view),
         running=running,
+        silent_seconds=silent,
         sequence=at.sequence,
         size=at.size,
         root=at.root,
@@ -305,12 +310,15 @@ def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
 def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
     """Return the status fields that come from the heartbeat; empty ones without it."""
     reported = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
-    silent_seconds = round(epoch_seconds() - pulse.written, 1) if pulse else None
     own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading", "longest_job_seconds")}
-    if pulse and pulse.guard and (silent_seconds or 0) > SILENT_SECONDS_MAX:  # the measurement is outdated
+    if pulse and pulse.guard and _is_outdated(pulse):
         own["guard"] = pulse.guard.model_copy(update={"failures_survived": None})
     processes = tuple(list_processes(pulse.pid)) if pulse else ()
-    return {**reported, **own, "silent_seconds": silent_seconds, "processes": processes}
+    return {**reported, **own, "processes": processes}
+
+
+def _is_outdated(pulse: Heartbeat) -> bool:
+    return epoch_seconds() - pulse.written > SILENT_SECONDS_MAX
 
 
 def _alarms(connection: sqlite3.Connection, *, running: bool) -> tuple[StatusAlarm, ...]:
@@ -358,20 +366,22 @@ def _queues_of(view: StoreReader, counts: Counts) -> tuple[DeliveryQueue, ...]:
     )
 
 
-def _pulse_findings(view: StoreReader, pulse: Heartbeat | None, *, running: bool) -> Iterator[CodedText]:
+def _pulse_findings(
+    view: StoreReader, pulse: Heartbeat | None, silent: float | None, *, running: bool
+) -> Iterator[CodedText]:
     settings = view.settings
     if not running and is_fresh_from_backup(settings.data_folder):
         yield CodedText("finding_from_backup", command="node recover")
     elif not running:
         yield CodedText("finding_not_running")
-    elif pulse is not None and (silent := epoch_seconds() - pulse.written) > SILENT_SECONDS_MAX:
+    elif silent is not None and silent > SILENT_SECONDS_MAX:
+        yield CodedText("finding_no_heartbeat", seconds=round(silent))
+    elif pulse is not None and _is_outdated(pulse):
         free = shutil.disk_usage(settings.data_folder).free
-        if free < settings.disk.low_bytes:  # the likely cause
+        if free < settings.disk.low_bytes:  # the node lives, but cannot write its state
             yield CodedText(
                 "finding_disk_full", folder=settings.data_folder, megabytes=round(free / 1_000_000)
             )
-        else:
-            yield CodedText("finding_no_heartbeat", seconds=round(silent))
     guard = pulse.guard if pulse else None
     if guard is not None and guard.word in GRAVE:
         yield CodedText("finding_watchdog", state=guard.word.value, reason=guard.text)
@@ -397,25 +407,34 @@ def _settings_findings(
 
 
 def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Iterator[CodedText]:
-    connection, now = view.connection, current_time()
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
     yield from find_failed_notices(view.settings.data_folder)
-    for client in view.settings.clients:
-        yield from client.link.list_state_findings(client.name, view.settings.data_folder / client.link.kind)
     yield from list_mirror_findings(view.settings)
     yield from list_unsigned_rules(view.network_state, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
+    yield from find_held_archiving(view, {queue.client: queue.oldest for queue in queues})
+
+
+def _queue_findings(
+    view: StoreReader, pulse: Heartbeat | None, queues: tuple[DeliveryQueue, ...]
+) -> Iterator[CodedText]:
+    """Yield findings for the clients' sessions, and for unread, unwritten or undelivered messages."""
+    connection, now = view.connection, current_time()
+    for client in view.settings.clients:
+        yield from client.link.list_state_findings(client.name, view.settings.data_folder / client.link.kind)
+    is_disk_low = (
+        pulse is not None and pulse.guard is not None and pulse.guard.word is ServerCondition.DISK_LOW
+    )
     query = "SELECT MIN(received) FROM raw WHERE state = 'stored'"
     row = connection.execute(declare(query, "raw")).fetchone()
     if (
         row[0] is not None
         and (waits := (now - from_microseconds(row[0])).total_seconds()) > UNREAD_SECONDS_MAX
-        and not is_suspended(connection, view.network_state)  # which has its own alarm
+        and not (is_disk_low or is_suspended(connection, view.network_state))  # each has its own alarm
     ):
         yield CodedText("finding_unread", seconds=round(waits))
     if unwritten := _by(connection, "SELECT client, COUNT(*) FROM unwritten GROUP BY client"):
         yield CodedText("finding_unwritten", count=sum(unwritten.values()), clients=", ".join(unwritten))
-    yield from find_held_archiving(view, {queue.client: queue.oldest for queue in queues})
     for queue in queues:
         waits = (now - queue.oldest).total_seconds() if queue.oldest else 0.0
         if waits > UNDELIVERED_SECONDS_MAX:

@@ -16,6 +16,7 @@ from node.core.base import systemd
 from node.core.store import file
 from node.core.store.store import STORE_FILE, Store
 from node.daemon import process
+from node.reporting.inspection import liveness
 
 EXPOSURE_MAX = 2.0  # of 10: what a service could do to the machine, as systemd judges it
 analysed = pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="there is no systemd here")
@@ -108,8 +109,8 @@ def test_a_long_start_asks_for_time(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 async def test_a_node_that_hangs_is_silent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The watchdog is fed by work that is done, not by a clock."""
-    work, done = asyncio.Event(), asyncio.Semaphore(0)
+    """Work that is done, and not a clock, feeds the watchdog and renews the time that others read."""
+    work, done, life = asyncio.Event(), asyncio.Semaphore(0), tmp_path / liveness.LIFE_FILE
 
     async def progress() -> None:
         await work.wait()
@@ -120,12 +121,23 @@ async def test_a_node_that_hangs_is_silent(tmp_path: Path, monkeypatch: pytest.M
         told.setblocking(False)  # noqa: FBT003 - sockets have no keywords
         monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
         monkeypatch.setenv("WATCHDOG_USEC", "40000")
-        feeding = asyncio.create_task(systemd.feed_watchdog(progress))
+        monkeypatch.setattr(liveness, "PROBE_SECONDS", 0.01)
+        feeding = asyncio.create_task(liveness.report_life(tmp_path, progress))
+        await asyncio.sleep(0)
+        started = life.stat().st_mtime
+        assert told.recv(64) == b"WATCHDOG=1"
         await asyncio.sleep(0.1)
         with pytest.raises(BlockingIOError):
             told.recv(64)
+        assert life.stat().st_mtime == started
         work.set()
         for _ in range(3):
             await done.acquire()
         assert told.recv(64) == b"WATCHDOG=1"
+        assert life.stat().st_mtime > started
         feeding.cancel()
+
+
+def test_systemd_and_the_container_allow_a_job_the_same_time() -> None:
+    unit = (Path(__file__).parents[3] / "systemd" / "yakujo.service").read_text()
+    assert f"\nWatchdogSec={liveness.STUCK_SECONDS}\n" in unit

@@ -4,10 +4,12 @@ import asyncio
 import json
 import re
 import shutil
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+from scenes.nodes.memory_link import MemoryLink
 from scenes.nodes.network_setup import BROKER, INVESTOR
 from scenes.nodes.scene import PACE, running, until
 from scenes.nodes.standby_hosts import enabled, take_over, two_hosts
@@ -31,6 +33,7 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.unapplied_messages import FileProgress
 from node.pipeline.settlement.queued_instructions import QueueReview
 from node.pipeline.settlement.withdrawals import list_untaken
+from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.trade_trace import trace
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
@@ -463,3 +466,52 @@ async def test_a_standby_keeps_back_an_instruction_that_a_firm_objects_to(tmp_pa
         # One that the former host has withdrawn cannot have arrived, and is replaced.
         expected = list_quantities(1, 2) if moment == "before" else list_quantities(2)
         assert sorted(firms.received()) == [("NEWM", one) for one in expected]
+
+
+async def test_only_the_active_host_reports_a_link_and_a_doubt(tmp_path: Path, monkeypatch):
+    """A link is down, a firm objects, and the hosts change roles twice. Neither says what is not true."""
+
+    def report_faults(link: MemoryLink) -> dict[str, str]:
+        return {name: f"the folder of {name} cannot be used" for name in link.away}
+
+    def list_kinds(host) -> set[str]:
+        return {key.partition("/")[0] for key in host.alarms()} - {"standby", "no mirror", "calendar"}
+
+    async def change_roles(former, successor) -> None:
+        former.ledger.cut()
+        assert (await successor.take_over()).done
+        await hosts.let_lease_expire(successor)
+        former.ledger.restore()
+        firms.serve_at(INVESTOR, successor)
+        await until(lambda: (found := read_host_status(former.folder)) and found.role == "standby")
+
+    monkeypatch.setattr(MemoryLink, "faults", report_faults, raising=False)
+    monkeypatch.setattr("adapters.link._implemented", {})
+    monkeypatch.setattr("node.daemon.link_alarms.LOOK_SECONDS", PACE.look)
+    monkeypatch.setattr("node.daemon.link_alarms.SOON_SECONDS", PACE.look)
+    firms = Outage(tmp_path)
+    async with two_hosts(tmp_path, firms.scene, {"page": PageSettings(port=1)}) as hosts:
+        a, b = hosts.a, hosts.b
+        await enabled(hosts)
+        a.pace = b.pace = replace(PACE, watch=PACE.look)
+        for host in (b, a):
+            await host.stop()
+            await host.start()
+        firms.serve_at(INVESTOR, a)
+        a.link.away, b.link.away = {"custodian"}, {"custodian"}
+        await firms.play(1, SOUND)
+        await firms.play(2, SOUND, instrument={"isin": "JP3435000009"})
+        await until(lambda: list_kinds(a) == {"link"})
+
+        await change_roles(a, b)
+        await firms.play(1, "reject")
+        await until(lambda: list_kinds(b) == {"link", "in doubt"})
+        assert list_kinds(a) == set()
+        b.link.away = set()
+        await until(lambda: len(firms.received()) >= 2 and list_kinds(b) == {"in doubt"})
+
+        a.link.away, a.link.receive = set(), None
+        await change_roles(b, a)
+        await until(lambda: list_kinds(a) == {"in doubt"})
+        assert list_kinds(b) == set()
+        assert sorted(firms.received()) == [("NEWM", one) for one in list_quantities(2)]
