@@ -11,6 +11,8 @@ BYTES_MAX = 20_000_000
 # Real files hold about 20 bytes per tag; a file of nothing but tags would exhaust memory.
 TAGS_MAX = 1_000_000
 NO_DTD = "a DTD (<!DOCTYPE) is not accepted: leave it out"
+_TOO_DEEP = "elements are nested too deeply: reduce the nesting, or close the elements that are left open"
+_TOO_LONG = "a text or attribute is longer than 10 MB: send less in one element"
 
 # Possessive: a prolog of many comments must not cause backtracking.
 _DOCTYPE = re.compile(rb"\A(?:\xef\xbb\xbf)?(?:\s|<\?.*?\?>|<!--.*?-->)*+<!DOCTYPE", re.DOTALL)
@@ -107,7 +109,8 @@ def _unparsed(error: etree.XMLSyntaxError) -> Problem:
         advice = f"invalid bytes for the declared character set ({reason}): declare the actual one"
         return _refusal(Rule.UNDECODABLE, advice, line=line)
     if error.code == etree.ErrorTypes.ERR_RESOURCE_LIMIT:
-        return _refusal(Rule.TOO_LARGE, f"over a limit ({reason}): send less in one element", line=line)
+        # The parser's own text advises an option that no client can set.
+        return _refusal(Rule.TOO_LARGE, _TOO_DEEP if "depth" in reason else _TOO_LONG, line=line)
     return _refusal(
         Rule.STRUCTURE, f"not well-formed XML ({reason}): correct it and resend the whole file", line=line
     )

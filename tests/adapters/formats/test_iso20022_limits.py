@@ -58,6 +58,15 @@ def test_hostile_files_take_bounded_memory() -> None:
     assert {name: added for name, (added, _) in told.items() if added > MEMORY_BYTES_MAX} == {}
 
 
+@pytest.mark.parametrize(
+    ("name", "advice"),
+    [("endless nesting", "reduce the nesting"), ("endless text", "send less in one element")],
+)
+def test_a_limit_of_the_parser_has_advice_that_a_client_can_follow(name: str, advice: str) -> None:
+    [problem] = Iso20022Format().decode(HOSTILE[name].encode())[0].problems
+    assert (advice in problem.text, "XML_PARSE_HUGE" in problem.text) == (True, False)
+
+
 def spoilt(count: int, faults: int) -> Iterator[bytes]:
     yield b"<Messages>"
     for _ in range(count):
