@@ -8,6 +8,7 @@ from typing import Any
 
 from canonical.guest_ids import GUEST_PREFIX
 from node.core.ledger.tree import root
+from node.core.store.attempt_table import NOT_HELD
 from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import StoreError, fetch_all
@@ -38,10 +39,10 @@ def read_node_head(provider: DemoProvider) -> LedgerHead:
 
 
 def is_idle(provider: DemoProvider) -> bool:
-    """Return whether a node has processed all input, published all entries and delivered all answers."""
+    """Return whether a node has processed all input, published all entries and delivered all that it may."""
     waiting = (
-        "SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored')"
-        " OR EXISTS (SELECT 1 FROM outbox) OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL)"
+        "SELECT EXISTS (SELECT 1 FROM raw WHERE state = 'stored') OR EXISTS (SELECT 1 FROM outbox)"  # noqa: S608 - a constant
+        f" OR EXISTS (SELECT 1 FROM delivery WHERE delivered IS NULL AND {NOT_HELD})"
         " OR EXISTS (SELECT 1 FROM setting WHERE name GLOB 'due/*')"
     )
     try:

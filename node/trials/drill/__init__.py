@@ -17,6 +17,7 @@ Processes and connections fail:
     catch_up, waits, two_providers            a node is down: it catches up, results become provisional, or a
                                               firm changes provider
     failover, failover_hosts, failover_peers  a standby takes over from a destroyed host
+    failover_incidents                        the link that is down and the objections at its takeovers
 
 Storage fails:
     bit_flip, disk_space, stores              a flipped bit, a full disk, and a damaged or lost store

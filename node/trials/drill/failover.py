@@ -2,6 +2,9 @@
 
 The clients use every link: FIX (quickfix) and SFTP in both roles, folders, MQTT, AMQP and the API. They
 reconnect and retry as programs do, and nobody resets a sequence number or resends a message by hand.
+
+Takeovers seldom come on a quiet day. So one custodian's link is down throughout, with its alarm, and a firm
+objects to a queued instruction just before each kill. Each standby comes from a backup with those alarms.
 """
 
 import asyncio
@@ -30,6 +33,7 @@ from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.scenario_builder import generate_blocks
 from node.trials.drill.custodian_files import check_custodian_files
 from node.trials.drill.failover_hosts import INSTRUCTING, SP, FailoverHost, FailoverSite, HostPlace
+from node.trials.drill.failover_incidents import IN_DOUBT, FailoverIncidents
 from node.trials.drill.failover_peers import DrillAmqpClient
 from node.trials.drill.invariants import check_alarms, knows_all_versions
 from node.trials.drill.rabbitmq import find_amqp_obstacle
@@ -49,27 +53,33 @@ async def run_host_failover_drill(asked: DrillParameters, account: DrillLog) -> 
     random, rounds = Random(asked.seed), list[tuple[float, float]]()  # noqa: S311 - reproducible moments
     async with _FailoverNetwork(asked, account) as stage:
         await stage.enable_takeover()
+        stage.incidents.cut_link()
+        await stage.wait_for_link_alarm()
         standby = await stage.install_host(1, stage.site.places[1])
         async with asyncio.TaskGroup() as traffic:
             steady = traffic.create_task(stage.trade_steadily(traffic))
             for number in range(1, asked.count + 1):
                 starting = traffic.create_task(stage.start_standby(standby))
                 # The dead machine's successor is installed from this backup while the clients wait.
-                vault = await stage.back_up()
+                vault, _ = await asyncio.gather(stage.back_up(), stage.incidents.agree_trade())
                 await starting
+                stage.note_standby_alarms(standby)
                 await asyncio.sleep(random.uniform(0, asked.seconds))
                 stage.trade_on_every_link(traffic)
                 await asyncio.sleep(random.uniform(0, BURST_SECONDS))
+                await stage.incidents.object_to_trade()
                 dead = stage.active
                 killed = await stage.destroy_active(standby, f"{number} of {asked.count}")
                 installing = traffic.create_task(stage.install_host(number + 1, dead.place, vault))
                 stage.trade_on_every_link(traffic)
                 rounds.append(await stage.time_takeover(killed))
+                await stage.wait_for_link_alarm()
                 standby = await installing
             steady.cancel()
+        await stage.incidents.restore_link()
         await asyncio.gather(stage.start_standby(standby), stage.wait_until_idle())
         _report_times(account, rounds)
-        await stage.check_outcome()
+        await stage.check_outcome(standby)
 
 
 def _report_times(account: DrillLog, rounds: list[tuple[float, float]]) -> None:
@@ -86,6 +96,8 @@ def _report_times(account: DrillLog, rounds: list[tuple[float, float]]) -> None:
 class _FailoverNetwork(RecoveryNetwork):
     """A drill network in which `providers[SP]` is whichever host of that member is active."""
 
+    own_alarms = (IN_DOUBT,)
+
     def __init__(self, asked: DrillParameters, account: DrillLog) -> None:
         if obstacle := find_amqp_obstacle():
             account.tell(f"the AMQP link is skipped: {obstacle}")
@@ -94,6 +106,8 @@ class _FailoverNetwork(RecoveryNetwork):
         self._source = generate_blocks(asked.seed, self.site.guests)
         self._hosts: list[FailoverHost] = []
         self._engines: dict[str, int | None] = {}
+        self.incidents = FailoverIncidents(self, self.site.front, asked.seed)
+        self._borrowed_alarms: list[str] = []
 
     @property
     def active(self) -> FailoverHost:
@@ -187,6 +201,15 @@ class _FailoverNetwork(RecoveryNetwork):
         while least:
             await self.wait_for(has_gained, f"{host.name} catches up")
 
+    async def wait_for_link_alarm(self) -> None:
+        """Wait until the active host reports the link that is down."""
+        await self.wait_for(partial(self.incidents.has_link_alarm, self.active), "the link has its alarm")
+        self.account.tell(f"{self.active.name} reports the link")
+
+    def note_standby_alarms(self, standby: FailoverHost) -> None:
+        """Record a running standby's alarms, except those about the two hosts and the ledger's servers."""
+        self._borrowed_alarms += check_alarms([standby], ("standby/hosts/", "routes"))
+
     async def trade_steadily(self, group: asyncio.TaskGroup) -> None:
         """Begin trades of every kind, rejected and fragmented ones too, until cancelled."""
         for block in self._source:
@@ -245,16 +268,22 @@ class _FailoverNetwork(RecoveryNetwork):
             for name, paths in places.items()
         }
 
-    async def check_outcome(self) -> None:
-        """Check answers, ledger, FIX sessions and the custodians' files."""
+    async def check_outcome(self, standby: FailoverHost) -> None:
+        """Check answers, ledger, FIX sessions, the custodians' files and both hosts' alarms."""
         account = self.account
+
+        def check_hosts() -> Iterator[str]:
+            yield from check_alarms(self.providers.values(), self.own_alarms)
+            yield from self.incidents.check_doubts(self.active)
+            yield from check_alarms([standby])
+
         account.tell(f"{len(self.blocks)} trades, {self.sent} messages, {self.collect_answers()} answers")
         with suppress(DemoError):  # the check below reports those that stay
-            await self.wait_for(
-                lambda: not any(check_alarms(self.providers.values())), "no alarm", ALARM_SECONDS
-            )
+            await self.wait_for(lambda: not any(check_hosts()), "no false alarm", ALARM_SECONDS)
+        account.check("every alarm on both hosts is true", [*self._borrowed_alarms, *check_hosts()])
+        account.check("no instruction has passed an objection", self.incidents.check_objections())
         found = [text async for text in self.check_all()]
-        account.check("every message is on the ledger once and has its answers; no alarm is open", found)
+        account.check("every message is on the ledger once and has its answers", found)
         account.check("no FIX client has reset its sequence numbers or restarted", self._check_sessions())
         account.check("no custodian has a second live instruction", self._check_custodians())
 

@@ -31,6 +31,7 @@ from node.trials.demo.provider_setup import build_client_settings, prepare_provi
 from node.trials.demo.providers import DemoProvider
 from node.trials.drill.failover_peers import DrillAmqpBroker, PolledSftpServer
 from node.trials.drill.namespaces import pipe
+from node.trials.drill.trade_lifecycle import DESKS
 from node.trials.ports import claim_ports
 
 SP: Final = BROKER.sp
@@ -137,6 +138,8 @@ class FailoverSite:
             host.write_client(build_custodian_settings(firm, self.front))
         for firm in self.managers:
             host.write_client(self._describe_client(firm))
+        for desk in DESKS:
+            host.write_client(build_client_settings(desk, self.front))
         host.write_addresses()
         return host, *others
 

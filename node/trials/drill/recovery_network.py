@@ -93,10 +93,12 @@ def _prepare(folder: Path) -> tuple[DemoProvider, ...]:
 class RecoveryNetwork(DrillNetwork):
     """A drill network whose firms resend unanswered messages after the loss of a store.
 
-    repeated: the client and reference of each resent message.
+    repeated: the client and reference of each resent message. own_alarms: key prefixes of the alarms that
+    the drill causes.
     """
 
     fix_client = _ByContent
+    own_alarms: tuple[str, ...] = ()
 
     def __init__(
         self,
@@ -188,7 +190,8 @@ class RecoveryNetwork(DrillNetwork):
         for key in self.repeated:  # each message of a resent MT file is answered
             self.allow_repetitions([key], files.get(f"{key[1]}.fin", b"").count(b"{1:") or 1)
         common = (found for _, found in self._list_invariants(find_superseded_blocks(providers[0])))
-        for text in chain(*common, check_entry_counts(providers, self.times_sent), check_alarms(providers)):
+        alarms = check_alarms(providers, self.own_alarms)
+        for text in chain(*common, check_entry_counts(providers, self.times_sent), alarms):
             yield text
         trades: dict[str, tuple[str, object]] = {}
         for sp in self.providers:

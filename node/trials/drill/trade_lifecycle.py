@@ -91,7 +91,7 @@ class LifecycleSimulator:
         for deal in deals:
             name = f"I{deal.number}"
             await self._manager.send_file(name, json_messages.encode_block(name, deal.figures))
-            await self._broker.send_file(deal.waits, _confirmation(deal.waits, deal.figures))
+            await self._broker.send_file(deal.waits, encode_confirmation(deal.waits, deal.figures))
 
     async def wait_for_progress(self, what: str) -> None:
         """Wait until a firm or custodian has read another file, or all is over. Raises DemoError."""
@@ -135,11 +135,11 @@ class LifecycleSimulator:
             return
         if deal.fate in (DrillTradePlan.AMENDED, DrillTradePlan.BOTH) and name == f"B{deal.number}":
             deal.waits, deal.figures = f"{name}A", with_extra_charges(deal.figures, commission=1)
-            raw = _confirmation(deal.waits, deal.figures, replaces=name)
+            raw = encode_confirmation(deal.waits, deal.figures, replaces=name)
         else:
             deal.waits = f"{name}X"
             message = {"kind": "cancellation", "reference": deal.waits, "cancels": name}
-            raw = _message(message | {"investor": {"lei": MANAGER_A.lei}})
+            raw = encode_message(message | {"investor": {"lei": MANAGER_A.lei}})
         self._waiting[deal.waits] = deal
         yield deal.waits, raw
 
@@ -163,18 +163,19 @@ def _consent(raw: bytes) -> Iterator[tuple[str, bytes]]:
     if answer.get("status") in (AnswerStatus.AMEND_ASKED, AnswerStatus.CANCEL_ASKED):
         request = answer["theirs"][0]
         consent = {"kind": "change_response", "reference": f"C{request}", "answers": request, "agreed": True}
-        yield f"C{request}", _message(consent | {"broker": {"lei": BROKER.lei}})
+        yield f"C{request}", encode_message(consent | {"broker": {"lei": BROKER.lei}})
 
 
-def _message(message: dict[str, Any]) -> bytes:
+def encode_message(message: dict[str, Any]) -> bytes:
+    """Encode one canonical message as a file."""
     return json.dumps({"messages": [message]}).encode()
 
 
-def _confirmation(reference: str, figures: DemoFigures, **more: str) -> bytes:
+def encode_confirmation(reference: str, figures: DemoFigures, **more: str) -> bytes:
     """Build the broker's confirmation with the same figures as the asset manager's message."""
     [message] = json.loads(json_messages.encode_block(reference, figures))["messages"]
     del message["broker"]
-    return _message({**message, "kind": "confirmation", "investor": {"lei": MANAGER_A.lei}, **more})
+    return encode_message({**message, "kind": "confirmation", "investor": {"lei": MANAGER_A.lei}, **more})
 
 
 def _cancelled_mt(reference: str) -> str:
