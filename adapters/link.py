@@ -5,8 +5,8 @@ has returned: by then the bytes are stored durably. `send` reports one of three 
 (delivered), raises ClientUnreachableError (not sent), or raises DeliveryInDoubtError (in doubt). The node's
 sender alone decides whether another copy goes out, under the same id.
 
-`receive` may take as long as the node cannot decrypt a client's file, so a link that carries files must not
-make one client's call wait for another's.
+`receive` may take as long as the disk is low, or the node cannot decrypt a client's file. So a link that
+carries files must not make one client's call wait for another's.
 
 A new link is a folder in adapters/links and a row in adapters/catalog.py: see
 CONTRIBUTING.md.
@@ -400,6 +400,7 @@ class LinkSettings(BaseModel):
 
     - carries: the formats that it can carry; empty for any.
     - answers: it sends answers to clients; false only in a shadow network.
+    - can_wait: its input can stay unacknowledged for as long as the node's disk is low.
     - delivers_once: a delivery repeated under the same id does not reach the client again.
     - has_session_store: the link records durably what it has sent, and resolves any doubt with its peer.
     - has_stable_origins: a message that is repeated after a takeover has the origin that it had before.
@@ -414,6 +415,7 @@ class LinkSettings(BaseModel):
 
     carries: ClassVar[tuple[str, ...]] = ()
     answers: ClassVar[bool] = True
+    can_wait: ClassVar[bool] = True
     delivers_once: ClassVar[bool] = True
     has_session_store: ClassVar[bool] = False
     has_stable_origins: ClassVar[bool] = False

@@ -56,7 +56,7 @@ groups:
         expr: yakujo_alarms{kind="disk"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} accepts no messages, because its disk is nearly full"
+          summary: "{{ $labels.instance }} reads no messages, because its disk is nearly full"
           description: "Free disk space. The node resumes automatically."
 
       # The disk will be full within two days, at the rate of the last six hours. Free disk space.

@@ -229,7 +229,7 @@ def _guarded(
 
 
 def disk_marks(settings: NodeSettings) -> DiskThresholds:
-    """Return the disk space thresholds at which a node rejects messages and accepts them again."""
+    """Return the disk space thresholds at which input waits, and at which the node reads it again."""
     return DiskThresholds(
         full_percent=settings.disk.full_percent,
         low_bytes=settings.disk.low_bytes,

@@ -90,6 +90,7 @@ class FixLinkSettings(FixAccessSettings):
 
     has_stable_origins = True
     state_files = ("**/*",)  # sequence numbers and sent messages
+    can_wait: ClassVar[bool] = False  # a blocked engine sends no heartbeats
     has_session_store: ClassVar[bool] = True
     processes: ClassVar[Mapping[str, str]] = {"adapters.links.fix.engine": "FIX engine"}
 

@@ -67,7 +67,7 @@ def find_space_shortage(space: DiskUsage, marks: DiskThresholds, *, is_low: bool
         )
     if space.used_percent >= percent and space.free_bytes < plenty:
         return (
-            f"{where} is {space.used_percent} % full, and messages are accepted only below {percent} %:"
+            f"{where} is {space.used_percent} % full, and messages are read only below {percent} %:"
             " free disk space"
         )
     if space.free_files is not None and space.free_files < _FREE_FILES_MIN:

@@ -32,7 +32,7 @@ class FreeSpace:
         while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - free space must be polled
             await asyncio.sleep(LOOK_SECONDS)
         log.info("disk_space_available", free_bytes=free)
-        await asyncio.sleep(2 * LOOK_SECONDS)  # until the watchdog has seen it, the node would reject input
+        await asyncio.sleep(2 * LOOK_SECONDS)  # until the watchdog has seen it, the API would answer 503
 
 
 @contextmanager

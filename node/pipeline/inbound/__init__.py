@@ -8,7 +8,7 @@ Receiving:
     client_changes                    adds, changes and removes clients while the node runs
 
 Parsing:
-    turns                             whose messages are read next
+    turns, low_disk                   whose messages are read next; input waits while the disk is low
     awaited_grants                    says whose messages stay unread until a new node has the firm's SSIs
     parse_worker, parse_worker_proxy  the process that parses, and its caller
     fast_path                         messages that reach the ledger unchanged

@@ -57,16 +57,17 @@ class DecryptingIntake:
         self._folder = folder
 
     async def receive(self, arrival: Arrival) -> None:
-        """Store an arrival or its plaintext durably, or its rejection."""
-        if arrival.problem is None and self._file_link(arrival.client) is not None:
-            file = LargeFile(arrival.client, arrival.origin, "", arrival.name, io.BytesIO(arrival.raw), _pass)
-            if await self._take(file):
-                return
-        await self._intake.receive(arrival)
+        """Store an arrival or its plaintext durably, or its rejection. Waits while the disk is low."""
+        file = LargeFile(arrival.client, arrival.origin, "", arrival.name, io.BytesIO(arrival.raw), _pass)
+        if arrival.problem is not None or not await self._take(file):
+            await self._intake.receive(arrival)
+        await self._wait_for_room(arrival.client)
 
     async def ingest_in_sections(self, large: LargeFile) -> bool:
         """Ingest a large file or its plaintext; return False if it must be passed whole or rejected."""
-        return await self._take(large) or await self._intake.ingest_in_sections(large)
+        if is_taken := await self._take(large) or await self._intake.ingest_in_sections(large):
+            await self._wait_for_room(large.client)
+        return is_taken
 
     async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that a link's engine rejected."""
@@ -75,6 +76,10 @@ class DecryptingIntake:
     async def reject_oversized(self, oversized: OversizedInput) -> None:
         """Reject a file that is too large to read."""
         await self._intake.reject_oversized(oversized)
+
+    async def _wait_for_room(self, client: str) -> None:
+        if client in self._clients and self._clients[client].settings.link.can_wait:
+            await self._intake.low_disk.hold(client)
 
     def _file_link(self, client: str) -> FileLinkSettings | None:
         link = self._clients[client].settings.link if client in self._clients else None

@@ -55,11 +55,6 @@ INTERNAL_ERROR: Final = Problem(
         "has kept it and will process it once the error is fixed. If you send it again, keep its reference"
     ),
 )
-NO_ROOM: Final = Problem(
-    field="message",
-    rule=Rule.UNAVAILABLE,
-    text="the provider has no capacity now: send the message again later, or through another provider",
-)
 SUPERSEDED: Final = Problem(
     field="reference",
     rule=Rule.DUPLICATE,

@@ -49,6 +49,7 @@ from node.pipeline.inbound.failed_messages import (
 from node.pipeline.inbound.item_records import record_item
 from node.pipeline.inbound.large_files import LargeFileLoader
 from node.pipeline.inbound.long_arrivals import SliceCursor, find_successors, is_slow_to_parse
+from node.pipeline.inbound.low_disk import LowDiskPause
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor
@@ -82,8 +83,8 @@ class _LongArrival:
 class MessageIntake:
     """Stores clients' raw messages and processes them in turns. Sets `changed` when it queues anything.
 
-    parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
-    that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
+    parser: gives the current parser. accepts: whether there is disk space; if not, input waits. own: caches
+    what goes into the outbox. beside: the parser process, if any.
     replication: where it is enabled, a link's call returns only once its input would survive this host.
     """
 
@@ -105,18 +106,18 @@ class MessageIntake:
         self._clients = clients
         self._store = store
         self._parser = parser
-        self._accepts = accepts
-        self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
+        self.low_disk = LowDiskPause(accepts)
+        self._processor = MessageProcessor(parser, clients, deliveries, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
-        self._turns = IntakeTurns(clients, awaits_grant, is_suspended)
-        self._is_suspended = is_suspended
+        self._is_suspended: SuspensionCheck = lambda store: self.low_disk.is_on or is_suspended(store)
+        self._turns = IntakeTurns(clients, awaits_grant, self._is_suspended)
         self._long = dict[Lane, _LongArrival]()
         self._reading = asyncio.Lock()
         self._held = set[str]()  # clients whose next arrival needs an archived day's file
         self._alarmed = set[str]()
         self._changed = changed
         self._beside = beside or ParseWorkerProxy(None, parser, deliveries)
-        self._large = LargeFileLoader(store, accepts, self._arrived.set)
+        self._large = LargeFileLoader(store, self._arrived.set)
 
     async def receive(self, arrival: Arrival) -> None:
         """Store a link's message, and return once the link may acknowledge it. Raises UnroutedError."""
@@ -285,8 +286,7 @@ class MessageIntake:
         while True:
             await caught_up.wait()  # the ledger may show that a lost host has ended their wait
             async with self._reading:
-                may_resume = self._accepts() and not self._store.read(self._is_suspended)
-                is_busy = may_resume and await self._resume_waiting()
+                is_busy = not self._store.read(self._is_suspended) and await self._resume_waiting()
             await asyncio.sleep(0 if is_busy else LOOK_SECONDS)
 
     async def _resume_waiting(self) -> bool:

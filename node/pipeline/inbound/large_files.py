@@ -35,11 +35,10 @@ log = structlog.get_logger(__name__)
 
 
 class LargeFileLoader:
-    """Stores large files by section. accepts: whether there is capacity. stored: called per section."""
+    """Stores large files by section. stored: called per section."""
 
-    def __init__(self, store: Store, accepts: Callable[[], bool], stored: Callable[[], None]) -> None:
+    def __init__(self, store: Store, stored: Callable[[], None]) -> None:
         self._store = store
-        self._accepts = accepts
         self._stored = stored
 
     async def take(self, client: Client, large: LargeFile, survey: FileSurvey) -> None:
@@ -61,7 +60,7 @@ class LargeFileLoader:
         origin = f"{large.origin} rows {section.rows_before + 1}-{last}"
         if self._store.read(partial(raw_table.find, client=client.name, origin=origin)) is not None:
             return
-        while not self._accepts() or self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - the store has no event for this
+        while self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - the store has no event for this
             await asyncio.sleep(LOOK_SECONDS)
         raw = await asyncio.to_thread(pack_section, section, large.file, large.digest)
         large.check()

@@ -44,7 +44,6 @@ from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.doubts.partial_messages import PartialMessages
 from node.pipeline.inbound.doubts.rejections import reject_doubt
 from node.pipeline.inbound.failed_messages import (
-    NO_ROOM,
     SUPERSEDED,
     FailedMessage,
     find_first_receipts,
@@ -102,13 +101,11 @@ class MessageProcessor:
         parser: Callable[[], MessageParser],
         clients: Mapping[str, Client],
         deliveries: DeliveryRouter,
-        accepts: Callable[[], bool],
         own: OwnSubmissionCache,
     ) -> None:
         self._parser = parser
         self._clients = clients
         self._deliveries = deliveries
-        self._accepts = accepts
         self._own = own
         self._gathering = PartAssembler(parser, self._record_part)
         self.register = ReferenceRegister(parser, self._gathering)
@@ -212,7 +209,7 @@ class MessageProcessor:
                 return ANSWERED
         if named.rejection is not None:
             return self.process_item(connection, raw, number, named.rejection)
-        if self.gate.is_concerned(connection, client, item) and self._accepts():
+        if self.gate.is_concerned(connection, client, item):
             item = item.parse() if isinstance(item, UnchangedSubmission) else item
             if isinstance(item, TradeItem):
                 if (screened := self.gate.screen(connection, client, raw.id, item)) is None:
@@ -332,17 +329,12 @@ class MessageProcessor:
             case FailedMessage():
                 reply = set_message_aside(connection, client, raw.id, item)
                 return self.process_item(connection, raw, number, reply)
-            case UnchangedSubmission() if (
-                raw.id in self._delayed
-                or not self._accepts()
-                or self._corrected.may_concern(connection, client.name, item.plaintext)
+            case UnchangedSubmission() if raw.id in self._delayed or self._corrected.may_concern(
+                connection, client.name, item.plaintext
             ):
                 return self.process_item(connection, raw, number, item.parse())
             case UnchangedSubmission():
                 return self._queue_unchanged(connection, raw, item)
-            case ParsedSubmission() if not self._accepts():
-                reply = reject_valid_message(client, item, NO_ROOM)
-                return self.process_item(connection, raw, number, reply)
             case ParsedSubmission():
                 if isinstance(ready := address_cancellation(connection, item), Problem):
                     reply = reject_valid_message(client, item, ready)

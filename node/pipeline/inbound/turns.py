@@ -39,7 +39,7 @@ STALLED_SECONDS: Final = 10.0
 GrantCheck: TypeAlias = Callable[[sqlite3.Connection, str], bool]
 """Tells by its LEI whether a firm awaits a grant; see awaited_grants."""
 SuspensionCheck: TypeAlias = Callable[[sqlite3.Connection], bool]
-"""Tells whether all input stays unread; see node.pipeline.publishing.suspension."""
+"""Tells whether all input stays unread; see node.pipeline.publishing.suspension, and low_disk."""
 
 
 class Lane(NamedTuple):

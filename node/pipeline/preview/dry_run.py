@@ -152,7 +152,7 @@ class DryRun:
         self._casework = CaseworkRecorder(state, secrets.own)
         self._clients = ClientsWithStaff(clients, lambda: state.now, sp)
         self._intake = MessageProcessor(
-            lambda: self._parser, self._clients, deliveries, lambda: True, self._matching.deciding.own
+            lambda: self._parser, self._clients, deliveries, self._matching.deciding.own
         )
         self._parser = self._build_parser()
         self._log = EffectLog(connection, self._instructor.list_own_findings)

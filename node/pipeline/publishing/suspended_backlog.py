@@ -1,4 +1,4 @@
-"""Keep track of the arrivals that a suspension has kept unread (see `suspension`).
+"""Keep track of the arrivals that a suspension or a low disk has kept unread (see `suspension`).
 
 No instruction passes a firm's unread messages. The node also attests nothing until it has read that backlog,
 or the counterparty would instruct a trade that one of those messages cancels.

@@ -8,6 +8,7 @@ from canonical.amounts import plain
 from node.core.store import rejected_deliveries
 from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
 from node.pipeline.history.trade_results import has_changed_since
+from node.pipeline.publishing.suspended_backlog import has_backlog
 from node.pipeline.publishing.suspension import is_suspended
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.models import Acts, OpenCause, OpenRow, Words
@@ -33,7 +34,7 @@ def list_delays(
         if item.kind in _DELAYS and only in ("", item.trade):  # a failed message is among the rejections
             groups.setdefault((_DELAYS[item.kind], item.institution), []).append(item)
     found = [_cause(view, institution, _DELAYS[items[0].kind], items, rows_max) for items in groups.values()]
-    if is_suspended(view.connection, view.network_state):
+    if has_backlog(view.connection) or is_suspended(view.connection, view.network_state):
         everything = WorkItem(WorkKind.MATCHING, "", "", institution, "")
         found.append(_cause(view, institution, "suspended", [everything], rows_max))
     if changed := list(_changed_by_hand(view, institution, day - _SHOWN_AFTER_SETTLEMENT, only)):

@@ -7,18 +7,17 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from tenacity import retry, retry_if_exception_type, stop_after_attempt, wait_fixed
 
-from canonical.problems import Rule
+from node.consortium.watchdog.state import ServerCondition
 from node.core.base.command_protocol import SOCKET_FILE
 from node.reporting.inspection.heartbeat import read_heartbeat
-from node.trials.demo.answers import REFUSED
 from node.trials.demo.market import MANAGER_A, MANAGER_B
-from node.trials.demo.scenario import ExpectedAnswers, ScenarioBlock
+from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.scenario_builder import plan_matches, script_trades
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
@@ -27,7 +26,6 @@ SP: Final = MANAGER_A.sp
 ROOMY_BYTES: Final = 2 * 2**30
 LOW_BYTES: Final = 200 * 2**20
 FULL_BYTES: Final = 64 * 2**10
-UNAVAILABLE: Final = f"{Rule.UNAVAILABLE}: "  # the rule's code in a CSV rejection
 _retried = retry(
     retry=retry_if_exception_type(subprocess.CalledProcessError),
     stop=stop_after_attempt(300),
@@ -37,7 +35,7 @@ _retried = retry(
 
 
 async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None:
-    """Keep a node's disk low, then full, each for `asked.seconds`; check rejections and recovery."""
+    """Keep a node's disk low, then full, each for `asked.seconds`; no firm resends anything."""
     scenario = script_trades([*plan_matches(MANAGER_A, 2), *plan_matches(MANAGER_B, 2)] * 4, asked.seed)
     before, low, full, after = (scenario.blocks[n * 4 : n * 4 + 4] for n in range(4))
     with _disk(asked.folder / SP / "data") as disk:
@@ -48,62 +46,37 @@ async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None
             await stage.answered(before)
             disk.set_free_bytes(LOW_BYTES)
             account.tell(f"the disk of {SP} has {LOW_BYTES:,} bytes free")
-            await asyncio.sleep(asked.seconds)
+            await stage.wait_for(lambda: _is_disk_low(stage), f"{SP} notices that its disk is low")
             await stage.play_over(1, low)
-            await stage.wait_for(lambda: not _unrefused(stage, low), f"{SP} rejects input")
-            text = "low disk space causes rejections in the client's format"
-            account.check(text, _unrefused(stage, low))
+            await asyncio.sleep(asked.seconds)
+            account.check("files wait in their folder while the disk is low", _check_waiting(stage, low))
             disk.set_free_bytes(FULL_BYTES)
             account.tell(f"the disk of {SP} has {FULL_BYTES:,} bytes free")
             await stage.play_over(asked.seconds, full)
             disk.set_free_bytes(ROOMY_BYTES)
             account.tell(f"the disk of {SP} has free space again")
-            await stage.wait_for(lambda: _sees_free_space(stage), f"{SP} notices the free space")
-            await stage.level()
-            await _send_refused_again(stage, [*low, *full])
+            await stage.answered([*low, *full])
             await stage.play_over(1, after)
             await stage.finish()
 
 
-def _sees_free_space(stage: DrillNetwork) -> bool:
-    """Return whether the node has noticed the free space, after which it accepts input again."""
+def _is_disk_low(stage: DrillNetwork) -> bool:
+    """Return whether the node has noticed that its disk is low."""
     pulse = read_heartbeat(stage.providers[SP].data)
-    return pulse is not None and pulse.guard is not None and (pulse.guard.free_bytes or 0) >= ROOMY_BYTES // 2
+    return pulse is not None and pulse.guard is not None and pulse.guard.word is ServerCondition.DISK_LOW
 
 
-def _unrefused(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> list[str]:
-    """List the asset manager's messages that were not rejected for lack of disk space."""
+def _check_waiting(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> Iterator[str]:
+    """Describe each of the asset manager's files that has left its folder, and each answer to one."""
     stage.collect_answers()
-    own = _expected(blocks)
-    return [f"{one.reference} was not rejected" for one in own if not _is_refused(stage, one)]
-
-
-def _is_refused(stage: DrillNetwork, expected: ExpectedAnswers) -> bool:
-    answers = stage.verdict.answers.get((expected.client, expected.reference), ())
-    return any(answer.status == REFUSED and UNAVAILABLE in "".join(answer.problems) for answer in answers)
-
-
-async def _send_refused_again(stage: DrillNetwork, blocks: Sequence[ScenarioBlock]) -> None:
-    """Resend the asset manager's rejected messages, as the rejections advise."""
-    own = _expected(blocks)
-    keys = {(one.client, one.reference) for one in own}
-    await stage.wait_for_answers(
-        lambda: keys <= stage.verdict.answers.keys(), f"every message to {SP} is answered"
-    )
-    refused = {one.reference: one for one in own if _is_refused(stage, one)}
-    for reference, one in refused.items():
-        stage.verdict.expected[one.client, reference] = replace(one, refusals=((UNAVAILABLE,),))
-    again = [sending for block in blocks for sending in block.sendings if sending.client == MANAGER_A.client]
-    again = [sending for sending in again if Path(sending.name).stem in refused]
-    stage.account.tell(
-        f"{len(own) - len(again)} messages were accepted late; resending {len(again)} rejected ones"
-    )
-    for sending in again:
-        await stage.clients[sending.client].send(sending)
-
-
-def _expected(blocks: Sequence[ScenarioBlock]) -> list[ExpectedAnswers]:
-    return [one for block in blocks for one in block.expected if one.client == MANAGER_A.client]
+    waiting = [file.name for file in stage.providers[SP].client_folder(MANAGER_A.client, "in").iterdir()]
+    for block in blocks:
+        for sending in block.sendings:
+            if sending.client == MANAGER_A.client and not any(one.endswith(sending.name) for one in waiting):
+                yield f"{sending.name} has left its folder"
+        for one in block.expected:
+            if one.client == MANAGER_A.client and (one.client, one.reference) in stage.verdict.answers:
+                yield f"{one.reference} was answered"
 
 
 @dataclass(slots=True)

@@ -36,16 +36,13 @@ async def test_a_message_that_needs_the_store_is_answered(tmp_path: Path, monkey
         assert b"UNKNOWN-1" in scene.sp2.link.to("fix")[0].raw
 
 
-async def test_a_plain_message_is_rejected_where_there_is_no_room(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
-    """The writer has only its bytes, and names it all the same. The one before it is taken."""
+async def test_a_plain_message_reaches_the_writer_as_bytes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """The writer has only its bytes, and names it all the same."""
     monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
-    scene, has_room, plain = in_folder(tmp_path, MemoryLedger()), [True], list[bool]()
+    scene, plain = in_folder(tmp_path, MemoryLedger()), list[bool]()
     scene.sp1.make_workers, keep = build_worker_factory(0, reads=True), MessageProcessor.process_batch
 
     def kept(processor: MessageProcessor, connection: Any, read: Any) -> None:
-        processor._accepts = lambda: has_room[0]
         plain.extend(isinstance(item, UnchangedSubmission) for _, items in read for item in items)
         keep(processor, connection, read)
 
@@ -53,13 +50,7 @@ async def test_a_plain_message_is_rejected_where_there_is_no_room(
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1", order="MANUAL"))
         await scene.settled()
-        has_room[0] = False
-        await scene.sp1.arrives("broker", report("B-2", order="MANUAL"))
-        await scene.settled()
-        assert plain == [True, True]
-        assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%has no capacity now%'") == [
-            ("B-2",)
-        ]
+        assert plain == [True]
         assert scene.sp1.rows("SELECT DISTINCT reference FROM reference WHERE reference LIKE 'B-_'") == [
             ("B-1",)
         ]

@@ -161,7 +161,7 @@ async def test_beside_an_outdated_member_all_input_waits_and_is_read_in_order(fi
         assert "have not made 0.10.0 final: sp3." in scene.sp1.alarms()["suspended/members"]
         assert check(scene.sp1) == {"members": ("error", scene.sp1.alarms()["suspended/members"])}
         assert [verdict for verdict, _ in check(scene.sp3).values()] == ["warning"], "it is to follow"
-        assert read_delays(firms) == ["Your service provider waits for an upgrade of the network"]
+        assert read_delays(firms) == ["Your service provider cannot process messages now"]
     await firms.expect({2: "held"}, 1)
     assert read_delays(firms) == []
     assert [node.rows(UNREAD) for node in (scene.sp1, scene.sp2)] == [[], []]
