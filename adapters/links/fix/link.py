@@ -33,9 +33,8 @@ from adapters.link import (
 )
 from adapters.links.fix.child import EngineChild, EngineReject, FixSessionCounters
 from adapters.links.fix.frames import FREE
-from adapters.links.fix.logon_diagnosis import list_reset_faults
+from adapters.links.fix.logon_diagnosis import list_gap_faults, list_reset_faults
 from adapters.links.fix.proxy import FixProxy
-from adapters.links.fix.sequence_gaps import list_gap_faults
 from adapters.links.fix.settings import FixLinkSettings, FixSession, check_sessions
 from adapters.links.fix.store import locate_store, read_next_numbers
 

@@ -1,8 +1,9 @@
-"""Explains to operators why the FIX engine rejected a logon, or the client our response."""
+"""Explains to operators why a FIX logon was rejected by either end, and what a reset has lost."""
 
 import asyncio
 import re
 from datetime import UTC, datetime
+from functools import reduce
 from pathlib import Path
 
 from adapters.clock import current_time
@@ -18,6 +19,7 @@ from adapters.links.fix.field_scanner import (
 from adapters.links.fix.logon import Logon
 from adapters.links.fix.rejected_logons import sanitize_for_log
 from adapters.links.fix.reset_record import ResetState, read_reset_record
+from adapters.links.fix.sequence_gaps import SHOWN_SECONDS, list_losses
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import ByteStream
 from adapters.messages import CodedText
@@ -27,6 +29,7 @@ _ANSWER_BYTES_MAX = 4096
 _WHOLE = re.compile(rb"\x0110=[^\x01]{0,8}\x01")
 _LOGOUT = b"\x0135=5\x01"
 _TEXT_MAX = 160
+_RANGES_SHOWN = 5
 
 
 async def read_first_message(stream: ByteStream) -> bytes:
@@ -117,6 +120,20 @@ def list_reset_faults(state_dir: Path, session: str, client: str) -> dict[str, s
     if record.is_doubted:
         return {f"{client}/unread messages": CodedText("fix_messages_unread", client=client)}
     return {}
+
+
+def list_gap_faults(state_dir: Path, session: str, client: str) -> dict[str, str]:
+    """Return the alarm for a session's losses of the last day, keyed by subject."""
+    lost = [numbers for one in list_losses(state_dir, session, SHOWN_SECONDS) for numbers in one.numbers]
+    if not lost:
+        return {}
+    spans: list[str] = [
+        str(one[0]) if len(one) == 1 else CodedText("fix_number_range", first=one[0], last=one[-1])
+        for one in lost[-_RANGES_SHOWN:]
+    ]
+    shown: str = reduce(lambda first, last: CodedText("fix_number_list", first=first, last=last), spans)
+    text = CodedText("fix_messages_lost", client=client, numbers=shown, count=sum(map(len, lost)))
+    return {f"{client}/left out": text}
 
 
 def _seconds_off(logon: Logon) -> float:

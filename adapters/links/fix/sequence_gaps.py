@@ -26,12 +26,10 @@ from adapters.durable_files import write_atomically
 from adapters.links.fix.envelope import is_well_framed
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, message_type, sequence_number
 from adapters.links.fix.store import read_epoch, read_next_numbers
-from adapters.messages import CodedText
 
 GAP_RECORD: Final = "gaps"  # the file's suffix
 SHOWN_SECONDS: Final = 24 * 3600.0
 KEPT_SECONDS: Final = 30 * SHOWN_SECONDS
-_RANGES_SHOWN: Final = 5
 _NUMBER: Final = re.compile(r"[0-9]{1,18}")
 _WITHOUT_CONTENT: Final = ADMINISTRATIVE - {b"3"}  # a Reject says that a delivery has failed
 
@@ -229,17 +227,3 @@ def _to_numbers(pairs: list[list[int]]) -> Numbers:
 def list_losses(state_dir: Path, session: str, seconds: float) -> list[Loss]:
     """List a session's losses of the last so many seconds, the oldest first."""
     return [one for one in _read_record(state_dir, session).losses if epoch_seconds() < one.at + seconds]
-
-
-def list_gap_faults(state_dir: Path, session: str, client: str) -> dict[str, str]:
-    """Return the alarm for a session's losses of the last day, keyed by subject."""
-    lost = [numbers for one in list_losses(state_dir, session, SHOWN_SECONDS) for numbers in one.numbers]
-    if not lost:
-        return {}
-    spans: list[str] = [
-        str(one[0]) if len(one) == 1 else CodedText("fix_number_range", first=one[0], last=one[-1])
-        for one in lost[-_RANGES_SHOWN:]
-    ]
-    shown = reduce(lambda first, last: CodedText("fix_number_list", first=first, last=last), spans)
-    text = CodedText("fix_messages_lost", client=client, numbers=shown, count=sum(map(len, lost)))
-    return {f"{client}/left out": text}

@@ -19,7 +19,8 @@ from datetime import date
 from typing import Final
 
 from canonical.market import Market, market_for
-from node.consortium.securities.resolver import StatedFacts
+from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.resolver import StatedFacts, may_be_debt
 from node.consortium.securities.trade_market import INTERNATIONAL, locate_place
 
 _SINCE: Final = date(2027, 10, 11)
@@ -30,13 +31,15 @@ _SETTLED_IN_EUROPE: Final = _BOUND | {INTERNATIONAL, "EU"}
 _OFF_VENUE: Final = ("XOFF", "XXXX", "XOTC", "SINT")
 
 
-def find_bond_cycle(markets: Iterable[Market], isin: str, facts: StatedFacts, own_days: int) -> int | None:
+def find_bond_cycle(
+    securities: SecurityDirectory, markets: Iterable[Market], isin: str, facts: StatedFacts, own_days: int
+) -> int | None:
     """Return the business days after which a bond trade settles; None if they are in doubt.
 
-    own_days: by the bond's market or the signed rules. The law only shortens a cycle.
+    own_days: by the bond's market or the signed rules. They stay for a share, whose market follows its venue.
     """
     day, venue = facts.day, facts.venue
-    if day < _SINCE or own_days <= 1 or venue in _OFF_VENUE:
+    if day < _SINCE or own_days <= 1 or venue in _OFF_VENUE or not may_be_debt(securities, isin, facts):
         return own_days
     country, home = locate_place(venue, facts.currency), isin[:2]
     if not country:

@@ -27,7 +27,7 @@ from canonical.security import SecurityKind, SecurityTerms
 from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
-from node.consortium.securities.resolver import StatedFacts, may_be_debt
+from node.consortium.securities.resolver import StatedFacts
 from node.consortium.securities.trade_market import INTERNATIONAL, choose_countries, list_currency_countries
 from node.consortium.securities.venue_cycles import find_bond_cycle
 from node.consortium.securities.venues import YEN, is_abroad, is_in_japan
@@ -161,8 +161,8 @@ def _follow_venue(covering: TradeRules, directory: MasterDataIndex, document: Tr
     if not covering.has_cycle or "settlement_date" in terms or terms.get(SETTLES_AFTER, "").isdecimal():
         return covering
     facts = _read_stated_facts(document)
-    days = find_bond_cycle(directory.network.markets, isin, facts, cycle.days)
-    if days == cycle.days or not may_be_debt(directory.securities, isin, facts):
+    days = find_bond_cycle(directory.securities, directory.network.markets, isin, facts, cycle.days)
+    if days == cycle.days:
         return covering
     if days is None:
         return replace(covering, has_cycle=False, doubt=CodedText("derive_venue_in_doubt"))

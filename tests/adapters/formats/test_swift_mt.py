@@ -213,9 +213,6 @@ FRAMES: dict[str, Callable[[str], str]] = {
     "a sequence not closed": lambda text: text.replace(":16S:SETDET\r\n", ""),
     "one within not closed": lambda text: text.replace(":16S:CONFPRTY\r\n:36B", ":36B"),
     "one closed that was not open": lambda text: text.replace(":16R:SETDET", ":16S:LINK\r\n:16R:SETDET"),
-    "one that does not belong there": lambda text: text.replace(
-        ":16S:SETDET", ":16R:OWN\r\n:16R:AMT\r\n:19A::SETT//JPY1,\r\n:16S:AMT\r\n:16S:OWN\r\n:16S:SETDET"
-    ),
 }
 
 
@@ -291,6 +288,14 @@ def test_fields_of_an_unclosed_sequence_are_where_they_belong() -> None:
     message = fund_with(":22F::TRCA//AGEN\r\n:16S:CONFPRTY\r\n", ":22F::TRCA//AGEN\r\n")
     assert at(message, "CONFDET/36CONF/quantity") == "20000"
     assert ("CONFDET/CONFPRTY[3]", "not closed") in list_codes(message.objections)
+
+
+def test_an_unknown_sequence_is_one_doubt_and_gives_no_field() -> None:
+    """Its amount must not pass for the trade's."""
+    own = ":16R:OWN\r\n:16R:AMT\r\n:19A::SETT//JPY1,\r\n:16S:AMT\r\n:16S:OWN\r\n"
+    message = fund_with(":16S:SETDET", f"{own}:16S:SETDET")
+    assert (message.problems, [one.field for one in message.doubts]) == ((), ["SETDET/OWN"])
+    assert message.fields == read(FUND).fields
 
 
 def test_text_that_looks_like_a_field_is_text() -> None:

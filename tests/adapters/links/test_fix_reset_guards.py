@@ -8,9 +8,9 @@ import pytest
 from scenes.peers.fix_peers import fix_text
 
 from adapters.links.fix.field_scanner import read_wanted_number
-from adapters.links.fix.logon_diagnosis import list_reset_faults
+from adapters.links.fix.logon_diagnosis import list_gap_faults, list_reset_faults
 from adapters.links.fix.reset_record import record_move
-from adapters.links.fix.sequence_gaps import SessionGaps, list_gap_faults
+from adapters.links.fix.sequence_gaps import SessionGaps
 from adapters.links.fix.store import StoredWatermark
 from adapters.links.fix.unannounced_resets import ResetVerdict, UnannouncedResets
 

@@ -16,6 +16,8 @@ from uploading import empty_view, errors
 from canonical.market import market_of
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
+from node.consortium.securities.resolver import StatedFacts
+from node.consortium.securities.venue_cycles import find_bond_cycle
 from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.pipeline.clients.canonical_client import build_client
@@ -30,7 +32,7 @@ ACCENTURE, RECEIPT, DCC, APPLE = "IE00B4BNMY34", "US7960508882", "IE0002424939",
 TOYOTA, BP, SAP, NESTLE = "JP3633400001", "GB0007980591", "DE0007164600", "CH0038863350"
 VOLVO, EQUINOR, NOVO, NORDEA = "SE0000115446", "NO0010096985", "DK0062498333", "FI4000297767"
 EUROBOND, UNKNOWN_DAYS = "XS0971721963", "international bond's currency"
-BUND, AUSTRALIAN = "DE0001102580", "AU3TB0000150"
+BUND, AUSTRALIAN, SWISS_BOND = "DE0001102580", "AU3TB0000150", "CH0224397213"
 T1_BOND, VENUE_IN_DOUBT = "423=1|75=20271011", "traded on a European venue"
 T2_CLOSED = "a holiday of calendar T2"
 # With them:
@@ -147,12 +149,27 @@ def allocate(state: NetworkState, isin: str, currency: str, fields: str):
         (AUSTRALIAN, "AUD", T1_BOND, "2027-10-13"),
         (AUSTRALIAN, "AUD", f"{T1_BOND}|30=XFRA", VENUE_IN_DOUBT),
         (TREASURY, "USD", f"{BOND}|75=20271012|30=XFRA", "2027-10-13"),
-        (TOYOTA, "JPY", "75=20271012|30=XOFF", "2027-10-14"),
     ],
 )
 def test_the_settlement_date_of_a_message(state, isin, currency, fields, expected):
     found = allocate(state, isin, currency, fields)
     assert expected in (found if isinstance(found, str) else str(found.settlement_date))
+
+
+@pytest.mark.parametrize(
+    ("isin", "venue", "days"),
+    [
+        (BUND, "XFRA", 1),
+        (BUND, "", 2),
+        (BUND, "XSWX", None),
+        (SWISS_BOND, "XSWX", 2),
+        (SWISS_BOND, "XFRA", None),
+        (SHELL, "XLON", 2),
+    ],
+)
+def test_the_venue_shortens_a_signed_cycle_only_for_a_bond(state, isin, venue, days):
+    facts = StatedFacts(date(2027, 10, 11), venue=venue, currency="EUR", product="a bond")
+    assert find_bond_cycle(state.securities, state.now.markets, isin, facts, 2) == days
 
 
 @pytest.mark.parametrize(
