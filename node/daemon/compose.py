@@ -63,7 +63,6 @@ from node.onboarding.shadow.intake import ShadowIntake
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
 from node.operations.monitoring.alarm_monitor import AlarmMonitor
-from node.operations.monitoring.alarm_owners import end_orphaned_alarms
 from node.operations.monitoring.metrics_endpoint import metrics_server, serve_metrics
 from node.operations.monitoring.notifier import run_notifier
 from node.operations.monitoring.status_sampler import StatusSampler
@@ -233,7 +232,6 @@ async def serve(
     is_ledger_safe: Callable[[], bool] = lambda: False,
 ) -> None:
     """Build the pipelines and links, and run all their tasks. others, taken_over: get reloaded settings."""
-    await end_orphaned_alarms(settings, store)
     changed, workers = EventFanout(to_publish := asyncio.Event()), make_workers(settings, network)
     apply = partial(build_replica, settings, network, ring, store, ledger, records=record_handlers(settings))
     built = await apply(changed=changed, make_handlers=make_handlers, judges=workers.judges)

@@ -12,6 +12,7 @@ from node.core.base.named_tasks import NamedTask, run_together
 from node.core.store.store import Store
 from node.daemon.startup_replay import StartupReplay
 from node.onboarding.shadow.intake import ShadowIntake
+from node.operations.monitoring.alarm_owners import end_orphaned_alarms
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.inbound.decrypting_intake import DecryptingIntake
 from node.pipeline.preview.previewer import Previewer
@@ -45,6 +46,7 @@ async def start_serving(
         await asyncio.to_thread(narrow_possible_loss, settings)
         await run_together(await start())
 
+    await end_orphaned_alarms(settings, store)
     return [("clients", run_after_replay())] if store.read(read_recovery) else await start()
 
 

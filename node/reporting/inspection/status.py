@@ -218,16 +218,13 @@ def read_node_status(
     clock = read_time_status(connection, network_state.now.voters, own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, network_state.contracts, at.size), _expiring(view)
     codes, silent = list_awaited_codes(view), measure_silence(folder)
-    serving = chain(
-        _queue_findings(view, pulse, queues), _waiting_findings(view, counted["without_sender"], codes)
-    )
     findings = (
         *map(_finding, _pulse_findings(view, pulse, silent, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
         *(StatusFinding(text=one.text, code=one.code, parameters=one.parameters) for one in alarms),
         *map(_finding, chain(time_findings(clock, view.network.time_zone), map(describe_expiry, expiring))),
         *map(_finding, chain(list_version_warnings(network_state, at.size), _store_findings(view, queues))),
-        *map(_finding, () if is_following(connection) else serving),  # a standby serves no client
+        *map(_finding, _serving_findings(view, pulse, queues, counted["without_sender"], codes)),
     )
     return NodeStatus(
         sp=view.settings.sp,
@@ -237,7 +234,6 @@ def read_node_status(
         votes=tuple(list_open_votes(network_state, view.settings.sp)),
         market_notices=() if is_brief else _market_notices(view),
         running=running,
-        silent_seconds=silent,
         sequence=at.sequence,
         size=at.size,
         root=at.root,
@@ -253,7 +249,7 @@ def read_node_status(
         due_work=count_marks(connection),
         deliveries=queues,
         files=tuple(list_file_progress(connection)),
-        **_of_heartbeat(pulse),
+        **_of_heartbeat(pulse, silent),
         **_of_disks(view),
         host=read_host_status(folder) if pulse and view.settings.standby else None,
         **counted,
@@ -307,14 +303,14 @@ def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
     return tuple(list_expiries(view.network_state, view.settings.sp, today))
 
 
-def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
+def _of_heartbeat(pulse: Heartbeat | None, silent: float | None) -> dict[str, Any]:
     """Return the status fields that come from the heartbeat; empty ones without it."""
     reported = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
     own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading", "longest_job_seconds")}
     if pulse and pulse.guard and _is_outdated(pulse):
         own["guard"] = pulse.guard.model_copy(update={"failures_survived": None})
     processes = tuple(list_processes(pulse.pid)) if pulse else ()
-    return {**reported, **own, "processes": processes}
+    return {**reported, **own, "silent_seconds": silent, "processes": processes}
 
 
 def _is_outdated(pulse: Heartbeat) -> bool:
@@ -413,6 +409,19 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
     yield from list_unsigned_rules(view.network_state, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     yield from find_held_archiving(view, {queue.client: queue.oldest for queue in queues})
+
+
+def _serving_findings(
+    view: StoreReader,
+    pulse: Heartbeat | None,
+    queues: tuple[DeliveryQueue, ...],
+    without_sender: int,
+    codes: Sequence[AwaitedCode],
+) -> Iterator[CodedText]:
+    """Yield the findings about clients. A standby serves none, and has only a copy of their state."""
+    if not is_following(view.connection):
+        yield from _queue_findings(view, pulse, queues)
+        yield from _waiting_findings(view, without_sender, codes)
 
 
 def _queue_findings(

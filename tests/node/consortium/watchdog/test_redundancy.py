@@ -42,7 +42,7 @@ def test_one_replica_survives_nothing_among_three_servers():
 def test_the_last_measurement_of_a_hanging_node_is_not_reported():
     then = epoch_seconds() - 600
     guard = WatchdogState(word="well", text="", since=then, written=then, replicas=3, failures_survived=1)
-    shown = _of_heartbeat(Heartbeat(pid=os.getpid(), started=then, written=then, guard=guard))["guard"]
+    shown = _of_heartbeat(Heartbeat(pid=os.getpid(), started=then, written=then, guard=guard), None)["guard"]
     assert (shown.replicas, shown.failures_survived) == (3, None)
 
 
