@@ -169,7 +169,7 @@ def places(layout: FixedWidthLayout) -> LayoutFields:
 
 def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
     """Split a sample into records; also return whether it uses line ends. Packed numbers can mimic those."""
-    ends = (b"\r\n", b"\n", b"\r", *((b"\r\x25", b"\x25", b"\x15") if _encoding(raw, UTF_8) == _EBCDIC else ()))
+    ends = (b"\r\n", b"\n", b"\r", *((b"\r\x25", b"\x25", b"\x15") if _is_ebcdic(raw) else ()))
     for end in (*ends, b"") if size else ():
         starts = range(0, len(raw), size + len(end))
         if len(raw) % (size + len(end)) == 0 and all(raw.startswith(end, at + size) for at in starts):
@@ -190,9 +190,13 @@ def _alike(lines: Sequence[bytes], charset: str) -> bool:
     return is_text and not is_other and lengths.count(max(lengths)) > len(lines) // 3
 
 
+def _is_ebcdic(raw: bytes) -> bool:
+    """EBCDIC has other bytes for spaces and digits than all other character sets."""
+    return sum(map(raw.count, " 0123456789".encode("cp037"))) > sum(map(raw.count, b" 0123456789"))
+
+
 def _encoding(raw: bytes, charset: str) -> str:
-    """Return the layout's encoding. EBCDIC has other bytes for spaces and digits than all the others."""
-    if sum(map(raw.count, " 0123456789".encode("cp037"))) > sum(map(raw.count, b" 0123456789")):
+    if _is_ebcdic(raw):
         return _EBCDIC
     return charset if raw.isascii() or choose_codec(raw, charset) != UTF_8 else UTF_8
 

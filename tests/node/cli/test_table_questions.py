@@ -56,7 +56,8 @@ def add(sample: bytes, *options: str):
 
 
 def list_choices(key: str) -> list[str]:
-    return [one.partition(" = ")[0] for one in read_questions()[key]["Choices"].split(" | ")[1:]]
+    choices = (one.partition(" = ")[0] for one in read_questions()[key]["Choices"].split(" | "))
+    return [one for one in choices if one != "ok"]
 
 
 def load_saved() -> dict:
