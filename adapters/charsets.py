@@ -60,13 +60,7 @@ _MARKS: Final = {
     codecs.BOM_UTF16_BE: "utf-16-be",
     codecs.BOM_UTF8: UTF_8,
 }
-_WITHOUT_MARK = {
-    b"\1\0\0\0": "utf-32-le",
-    b"\0\0\0\1": "utf-32-be",
-    b"\1\0\1\0": "utf-16-le",
-    b"\0\1\0\1": "utf-16-be",
-}
-"""Codecs of files without a byte order mark, by which of the first four bytes are zero."""
+_HEAD_BYTES, _PLAIN_MIN = 256, 4
 _CELL = re.compile(r'[^,;|"<>\0-\x1f]+')
 _PACKED = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")  # workbooks
 _NAMES_SHOWN, _NAME_MAX = 4, 40
@@ -93,7 +87,7 @@ def decode_text(raw: bytes, charset: str = UTF_8, *, is_strict: bool = True) -> 
 def choose_codec(start: bytes, charset: str, rest: Iterable[bytes] = ()) -> str:
     """Return the codec of a Unicode file, or else `charset`. rest: the pieces that follow `start`."""
     marked = (codec for mark, codec in _MARKS.items() if start.startswith(mark))
-    if codec := next(marked, "") or _WITHOUT_MARK.get(bytes(map(bool, start[:4]))):
+    if codec := next(marked, "") or _find_wide(start[:_HEAD_BYTES]):
         return codec
     decoder, is_ascii = codecs.getincrementaldecoder(UTF_8)(), True
     try:
@@ -105,6 +99,14 @@ def choose_codec(start: bytes, charset: str, rest: Iterable[bytes] = ()) -> str:
         return charset
     # ISO-2022-JP has only the bytes of ASCII.
     return charset if is_ascii and charset.startswith("iso2022") else UTF_8
+
+
+def _find_wide(head: bytes) -> str:
+    """Recognise UTF-16 and UTF-32 without a byte order mark, in which only ASCII has bytes that are zero."""
+    wide = filter(is_wide, _MARKS.values()) if b"\0" in head else ()
+    texts = {one: head.decode(one, "replace").rstrip("\0\ufffd") for one in wide}
+    plain = {one: sum(map(str.isascii, text)) for one, text in texts.items() if "\0" not in text}
+    return max((one for one in plain if plain[one] >= _PLAIN_MIN), key=plain.__getitem__, default="")
 
 
 def decode_as(raw: bytes, codec: str, *, is_strict: bool = True) -> str:

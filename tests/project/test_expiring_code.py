@@ -29,7 +29,6 @@ EXPIRING = (
 STORED_DATA = {
     "canonical/journal/acceptance.py",
     "node/core/store/file.py",
-    "node/pipeline/replica/announcements.py",
     "node/pipeline/settlement/dispatch_record.py",
 }
 

@@ -69,7 +69,9 @@ def test_each_confirmed_custodian_gets_its_own_funds(tmp_path: Path, monkeypatch
         assert code == 1
         assert "Not recognised, and not used: letter.txt" in asked
         answers = {f"custodian.stops:{bank}": "yes" for bank in ("CUSTJPJT", "SAFEJPJT")}
-        fill_in(answers | {"ssis.column:Security Type": "ok"}, Path("sp1/onboarding/manager.questions.csv"))
+        fill_in(
+            answers | {"ssis.column:Security Type": "ignored"}, Path("sp1/onboarding/manager.questions.csv")
+        )
         for client in ("manager", "broker"):
             code, printed = add(client)
             assert code == 0, printed
@@ -116,7 +118,7 @@ def test_a_bank_that_the_firm_keeps_is_no_obstacle_for_its_counterparty(tmp_path
     )
     assert yakujo("init", "sp1", *node.split()).returncode == 0
     add("manager")
-    answers = {"custodian.stops:TRSTJPJT": "no", "ssis.column:Security Type": "ok"}
+    answers = {"custodian.stops:TRSTJPJT": "no", "ssis.column:Security Type": "ignored"}
     fill_in(answers, Path("sp1/onboarding/manager.questions.csv"))
     add("manager")
     code, broker = add("broker")

@@ -50,21 +50,24 @@ _RIVAL_FIELDS_MAX: Final = 3  # a question with more offers every field
 _CHARGES_SHARE_MAX: Final = Decimal("0.05")  # of the gross amount; a larger gap has another cause
 
 
-class Proposal(NamedTuple):
+class LikelyAnswer(NamedTuple):
     """An answer, and the evidence for it. Both are empty if the sample has none."""
 
     answer: str = ""
     reason: str = ""
 
 
-def propose_answer(file: LinkFile, question: Question) -> Proposal:
+_NONE: Final = LikelyAnswer()
+
+
+def propose_answer(file: LinkFile, question: Question) -> LikelyAnswer:
     """Return the answer that the sample suggests."""
-    found = [Proposal(question.proposed, "its heading and cells fit that")]
+    found = [LikelyAnswer(question.proposed, "its heading and cells fit that")]
     found += [_PROPOSERS[question.topic](file, question)] if question.topic in _PROPOSERS else []
     if question.options and (question.topic in _FITTING_FIRST or len(question.options) == 1):
         is_open_column = question.scope is Scope.COLUMN and len(question.options) > _RIVAL_FIELDS_MAX
-        found += [] if is_open_column else [Proposal(question.options[0].value, "its cells fit that")]
-    return next((one for one in found if question.accepts(one.answer)), Proposal())
+        found += [] if is_open_column else [LikelyAnswer(question.options[0].value, "its cells fit that")]
+    return next((one for one in found if question.accepts(one.answer)), _NONE)
 
 
 def is_refuted(tried: LinkFile, question: Question) -> bool:
@@ -135,52 +138,52 @@ def _list_rows(file: LinkFile, question: Question) -> list[GridRow]:
     return [] if at is None else [one for one in rows if shortened(one.cells[at].text) == text]
 
 
-def _propose_status(file: LinkFile, question: Question) -> Proposal:
+def _propose_status(file: LinkFile, question: Question) -> LikelyAnswer:
     heading, _colon, text = question.subject.rpartition(": ")
     if action := guess_action_word(text):
-        return Proposal(SEND if action == "new" else action, _BY_WORD)
+        return LikelyAnswer(SEND if action == "new" else action, _BY_WORD)
     if find_cancel_word(text) or (names_change(heading) and text.upper() in ("Y", "YES", "TRUE", "X", "1")):
-        return Proposal(
+        return LikelyAnswer(
             CANCEL if find_cancel_word(text) or "cancel" in heading.casefold() else AMEND, _BY_WORD
         )
     if names_other_event(text) or names_change(text):
-        return Proposal(SKIP, _BY_WORD)
+        return LikelyAnswer(SKIP, _BY_WORD)
     rows, layout = _list_rows(file, question), file.layout
     # A cancellation may have only its number, but a row with amounts and no security is other business.
     if rows and not any(row.cells[at].text for row in rows for at in layout.columns.get(SECURITY, ())):
         is_short = not any(row.cells[at].text for row in rows for at in layout.columns.get(QUANTITY, ()))
         is_named = any(row.cells[at].text for row in rows for at in layout.columns.get(REFERENCE, ()))
         if SECURITY in layout.columns:
-            return Proposal() if is_short and is_named else Proposal(SKIP, "such rows have no security")
+            return _NONE if is_short and is_named else LikelyAnswer(SKIP, "such rows have no security")
     if is_known_product(text) and not read_product(text):
-        return Proposal(SEND, _BY_WORD)
+        return LikelyAnswer(SEND, _BY_WORD)
     if 2 * len(rows) > len(layout.table.trade_rows):
-        return Proposal(SEND, "most of the sample's rows have it")
-    return Proposal()
+        return LikelyAnswer(SEND, "most of the sample's rows have it")
+    return _NONE
 
 
-def _propose_action(file: LinkFile, question: Question) -> Proposal:
+def _propose_action(file: LinkFile, question: Question) -> LikelyAnswer:
     at, code = file.layout.column(ACTION), question.subject
     if action := guess_action_word(code):
-        return Proposal(action, _BY_WORD)
+        return LikelyAnswer(action, _BY_WORD)
     if names_other_event(code):
-        return Proposal(LEAVE_OUT.value, _BY_WORD)
+        return LikelyAnswer(LEAVE_OUT.value, _BY_WORD)
     cells = _list_cells(file, at)
     codes = infer_action_codes(SampleColumn("", "" if at is None else file.headings[at], cells))
     if action := CANCEL if code in codes.cancel else AMEND if code in codes.amend else "":
-        return Proposal(action, "that is the usual meaning of the code")
+        return LikelyAnswer(action, "that is the usual meaning of the code")
     is_usual = 2 * Counter(cells)[code] > len(cells)
-    return Proposal("new", "most of the sample's rows have it") if is_usual else Proposal()
+    return LikelyAnswer("new", "most of the sample's rows have it") if is_usual else _NONE
 
 
-def _propose_side(file: LinkFile, question: Question) -> Proposal:
+def _propose_side(file: LinkFile, question: Question) -> LikelyAnswer:
     """Charges raise the net amount of a purchase, and lower that of a sale. Else the usual codes hold."""
     if names_other_event(question.subject):
-        return Proposal(LEAVE_OUT.value, _BY_WORD)
+        return LikelyAnswer(LEAVE_OUT.value, _BY_WORD)
     if len(sides := set(_iter_sides_by_net(file, question.subject))) == 1:
-        return Proposal(sides.pop(), "the charges move its net amounts that way")
+        return LikelyAnswer(sides.pop(), "the charges move its net amounts that way")
     codes = infer_side_codes(SampleColumn("", "", _list_cells(file, file.layout.column(SIDE))))
-    return Proposal(codes.get(question.subject, ""), "that is the usual meaning of the code")
+    return LikelyAnswer(codes.get(question.subject, ""), "that is the usual meaning of the code")
 
 
 def _iter_sides_by_net(file: LinkFile, code: str) -> Iterator[str]:
@@ -194,7 +197,7 @@ def _iter_sides_by_net(file: LinkFile, code: str) -> Iterator[str]:
                 yield "buy" if gap > 0 else "sell"
 
 
-def _propose_date_order(file: LinkFile, question: Question) -> Proposal:
+def _propose_date_order(file: LinkFile, question: Question) -> LikelyAnswer:
     """The trade and settlement dates of a sample lie close together."""
     texts = {
         text for one in (TRADE_DATE, SETTLEMENT_DATE) for text in _list_cells(file, file.layout.column(one))
@@ -207,43 +210,43 @@ def _propose_date_order(file: LinkFile, question: Question) -> Proposal:
 
     best, second, *_ = sorted((one.value for one in question.options), key=measure)
     return (
-        Proposal(best, "the dates then lie closest together")
+        LikelyAnswer(best, "the dates then lie closest together")
         if measure(best) < measure(second)
-        else Proposal()
+        else _NONE
     )
 
 
-def _propose_unit(file: LinkFile, question: Question) -> Proposal:
+def _propose_unit(file: LinkFile, question: Question) -> LikelyAnswer:
     if question.column in file.layout.table.of_block and question.accepts(PER_TRADE):
-        return Proposal(PER_TRADE, "it stands beside the list of funds")
-    return Proposal(AS_WRITTEN, "no heading or title states another unit")
+        return LikelyAnswer(PER_TRADE, "it stands beside the list of funds")
+    return LikelyAnswer(AS_WRITTEN, "no heading or title states another unit")
 
 
-def _propose_column(file: LinkFile, question: Question) -> Proposal:
+def _propose_column(file: LinkFile, question: Question) -> LikelyAnswer:
     """A column names the counterparty if it has the code of one."""
     headings = [one.value for one in question.options if one.value in file.headings]
     if not question.accepts(NO_COLUMN):
-        return Proposal(headings[0], "it is the only column that fits") if len(headings) == 1 else Proposal()
+        return LikelyAnswer(headings[0], "it is the only column that fits") if len(headings) == 1 else _NONE
     values = {one: {*_list_cells(file, file.headings.index(one))} - {""} for one in headings}
     if named := [one for one in headings if any(map(file.layout.known.party, values[one]))]:
-        return Proposal(named[0], "it has a counterparty's code")
+        return LikelyAnswer(named[0], "it has a counterparty's code")
     is_constant = all(len(one) == 1 for one in values.values()) and len(file.layout.table.trade_rows) > 1
-    return Proposal(NO_COLUMN, "each of these has one value throughout") if is_constant else Proposal()
+    return LikelyAnswer(NO_COLUMN, "each of these has one value throughout") if is_constant else _NONE
 
 
-def _propose_minus(file: LinkFile, _: Question) -> Proposal:
+def _propose_minus(file: LinkFile, _: Question) -> LikelyAnswer:
     """Beside a side, a minus may also cancel its row."""
     signs = {one.startswith("-") for one in _list_cells(file, file.layout.column(QUANTITY)) if one}
     is_only_sign = SIDE not in file.layout.columns and len(signs) > 1
-    return Proposal("sell", "only the sign tells sales from purchases") if is_only_sign else Proposal()
+    return LikelyAnswer("sell", "only the sign tells sales from purchases") if is_only_sign else _NONE
 
 
-def _propose_unread(_: LinkFile, question: Question) -> Proposal:
+def _propose_unread(_: LinkFile, question: Question) -> LikelyAnswer:
     is_denial = question.subject.rpartition(": ")[2].upper() in ("N", "NO", "FALSE")
-    return Proposal("irrelevant", _BY_WORD) if is_denial else Proposal()
+    return LikelyAnswer("irrelevant", _BY_WORD) if is_denial else _NONE
 
 
-_PROPOSERS: Final[Mapping[str, Callable[[LinkFile, Question], Proposal]]] = {
+_PROPOSERS: Final[Mapping[str, Callable[[LinkFile, Question], LikelyAnswer]]] = {
     "status": _propose_status,
     "action_code": _propose_action,
     "side_code": _propose_side,
@@ -252,5 +255,7 @@ _PROPOSERS: Final[Mapping[str, Callable[[LinkFile, Question], Proposal]]] = {
     COLUMN_OF: _propose_column,
     "minus": _propose_minus,
     "unread": _propose_unread,
-    "value": lambda _, question: Proposal("0" if question.accepts("0") else "empty", "the cell has no value"),
+    "value": lambda _, question: LikelyAnswer(
+        "0" if question.accepts("0") else "empty", "the cell has no value"
+    ),
 }

@@ -28,9 +28,9 @@ def tiny_sections(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sections, "SECTION_BYTES", 500)
 
 
-def codec(**settings: Any) -> DelimitedFormat:
+def codec(charset: str = "", **settings: Any) -> DelimitedFormat:
     usual = {"name": "trades", "columns": COLUMNS, "group_by": ("参照番号",), "shared": ("売買",)}
-    return DelimitedFormat(DelimitedLayout.model_validate({**usual, **settings}))
+    return DelimitedFormat(DelimitedLayout.model_validate({**usual, **settings}), charset)
 
 
 def settings_in(file: Path) -> dict[str, Any]:
@@ -61,7 +61,7 @@ def assert_says_the_same(made: SectionedFormat, raw: bytes) -> FileSurvey:
 def test_however_it_was_saved(encoding: str, end: str, delimiter: str):
     """Characters, line ends and delimiters are those of the whole file, also where no header stands."""
     text = ("売買一覧\n\n" + ",".join(COLUMNS) + ",\n" + ROWS + "\n合計,,,999,\n").replace(",", delimiter)
-    made = codec(encoding="cp1252" if encoding.startswith("utf") else encoding)
+    made = codec("cp1252" if encoding.startswith("utf") else encoding)
     survey = assert_says_the_same(made, text.replace("\n", end).encode(encoding))
     assert (len(survey.sections) > 5, survey.rows) == (True, 300)
 
@@ -120,7 +120,7 @@ def test_a_trade_in_its_first_row_alone_is_never_cut():
 def test_a_large_file_is_unicode_only_if_all_of_it_is():
     """Its first accent stands far down."""
     rows = "".join(f"7203,T{n},B,1,x\n" for n in range(6_000)) + "7203,T,B,1,Crédit\n"
-    made = codec(encoding="cp1252", header=False)
+    made = codec("cp1252", header=False)
     for encoding in ("cp1252", "utf-8"):
         assert len(assert_says_the_same(made, rows.encode(encoding)).sections) > 1
         assert "Crédit" in str(made.decode(rows.encode(encoding))[-1].fields)
