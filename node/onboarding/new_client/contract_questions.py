@@ -320,10 +320,10 @@ def suggest_fields(file: LinkFile) -> dict[str, str]:
     }
     taken.discard("")
     # The price's own currency goes first, because it may be pence.
-    if any(
-        _all(one, FITS[CURRENCY]) and "price" in expand_words(file.headings[one.index]) for one in undecided
-    ):
+    currencies = [one.index for one in undecided if _all(one, FITS[CURRENCY])]
+    if of_price := [at for at in currencies if "price" in expand_words(file.headings[at])][:1]:
         taken.discard(CURRENCY)
+        guesses = {at: one for at, one in guesses.items() if at not in currencies} | {of_price[0]: CURRENCY}
     guessed = {
         one.index: name_field(guesses[one.index])
         for one in undecided
@@ -355,7 +355,7 @@ def _iter_optional(file: LinkFile, column: TableColumn) -> Iterator[str]:
     """
     known, is_of_file = file.layout.known, file.headings[column.index].startswith("/")
     if _all(column, FITS[CURRENCY]):
-        yield CURRENCY
+        yield from (CURRENCY, "")  # a second one may be that of the payment
     is_listed = any(row.cells[column.index].repeated for row in file.layout.table.trade_rows)
     if _is_counter(column) or is_of_file or is_listed:
         return

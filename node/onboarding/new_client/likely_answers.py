@@ -87,15 +87,8 @@ def is_refuted(tried: LinkFile, question: Question) -> bool:
 
 
 def list_needless(file: LinkFile, questions: Mapping[str, Question]) -> set[str]:
-    """Name the questions that only matter after another answer than a proposed one.
-
-    These concern rows that an earlier proposal leaves out, or a column whose meaning nothing suggests.
-    """
-    unknown = {one.subject for one in questions.values() if one.scope is Scope.COLUMN and not one.proposed}
-    found = {
-        name for name, one in questions.items() if one.scope is not Scope.COLUMN and one.subject in unknown
-    }
-    left_out = set[int]()
+    """Name the questions about rows that an earlier question's proposal leaves out."""
+    found, left_out = set[str](), set[int]()
     for name, question in questions.items():
         lines = {row.line for row in _list_rows(file, question)}
         if lines and lines <= left_out:

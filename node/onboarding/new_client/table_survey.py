@@ -73,7 +73,6 @@ from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
 from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}
-_OTHER_FEE: Final = "other_fee"
 _ROUNDS_MAX: Final = 8
 _CODE_CHARACTERS_MAX: Final = 40  # a longer text is no code, and is not kept in the mapping
 _OF_ANY_SECURITY: Final = ("action_code", "side_code", "status", BLOCK_ACCOUNT, *declarations.TOPICS)
@@ -447,7 +446,7 @@ def _assume(questions: Mapping[str, Question], *, reads_all: bool) -> dict[str, 
     for name, question in questions.items():
         answer = question.proposed or next((one.value for one in question.options), "")
         if question.scope is Scope.COLUMN:
-            answer = question.proposed or (_OTHER_FEE if question.accepts(_OTHER_FEE) else answer)
+            answer = question.proposed or IGNORED
             assumed[name] = answer if reads_all or FIELDS.get(answer) not in CHARGES else IGNORED
         elif question.topic == COLUMN_OF and answer != NO_COLUMN:
             assumed[COLUMN_PREFIX + answer] = question.subject

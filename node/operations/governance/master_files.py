@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from pydantic import ValidationError
 
+from adapters.charsets import UTF_8
 from adapters.clock import current_time
 from adapters.file_errors import describe_read_error
 from canonical.rules.timetable import DEADLINES_MAX
@@ -125,9 +126,8 @@ def _common_change(
     choices: Sequence[tuple[str, str]],
 ) -> MembersAct:
     if since is None and is_list_file(path):
-        return _of_list(
-            path, ListSecurities, {}, "securities", read_securities(path, choices, merger.find_charset())
-        )
+        charset = merger.network.find_charset() if merger.network else UTF_8
+        return _of_list(path, ListSecurities, {}, "securities", read_securities(path, choices, charset))
     tree = _alone(read_rules_toml(path))
     if "market" in tree:
         return _market(path, tree, since, today or current_time().date(), merger)
@@ -231,7 +231,8 @@ def load_own_changes(
     choices: Sequence[tuple[str, str]] = (),
 ) -> tuple[InstitutionAct, ...]:
     """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
-    act = _own_change(path, identity, number, merger, choices)
+    charset = (merger.network or network).find_charset(identity.lei)
+    act = _own_change(path, identity, number, merger, choices, charset=charset)
     if isinstance(act, DeclareCodes):
         merged = validate_act(DeclareCodes, merger.merge_codes(act).model_dump(), f"{path}: ")
         return (add_signature(identity, network, merged),)
@@ -242,12 +243,18 @@ def load_own_changes(
 
 
 def _own_change(
-    path: Path, identity: InstitutionIdentity, number: int, merger: Merger, choices: Sequence[tuple[str, str]]
+    path: Path,
+    identity: InstitutionIdentity,
+    number: int,
+    merger: Merger,
+    choices: Sequence[tuple[str, str]],
+    *,
+    charset: str,
 ) -> DeclareCodes | DeclareFunds:
     by = {"institution": identity.lei, "number": number}
     if is_list_file(path):
         found, accounts = (
-            read_fund_list(path, merger.notify, choices=choices, charset=merger.find_charset(identity.lei)),
+            read_fund_list(path, merger.notify, choices=choices, charset=charset),
             merger.index_accounts(identity.lei),
         )
         for fund in found.tables:

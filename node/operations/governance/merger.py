@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, TypeVar
 
-from adapters.charsets import UTF_8
 from canonical.calendar import Calendar, calendar_named
 from canonical.identifiers import FundAccount
 from node.consortium.network.act import DeclareCodes, DeclareFunds
@@ -33,10 +32,6 @@ class Merger:
     network: Network | None = None
     replace: bool = False
     notify: Callable[[str], None] = lambda _: None
-
-    def find_charset(self, lei: str = "") -> str:
-        """Return the usual character set of a firm's lists, or else of the network's."""
-        return self.network.find_charset(lei) if self.network else UTF_8
 
     def merge_calendar(self, stated: Calendar) -> Calendar:
         """Add a calendar's days to the known ones. Those outside its range always stay. Raises SetupError."""

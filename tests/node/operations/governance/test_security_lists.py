@@ -28,11 +28,13 @@ from node.consortium.network.act import (
 from node.consortium.network.act_descriptions import describe_act
 from node.consortium.network.loader import read_network
 from node.consortium.network.network_file import Security, copy_network
+from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml
 from node.operations.governance.master_files import load_member_votes
 from node.operations.governance.master_lists import read_securities
+from node.operations.governance.merger import Merger
 from node.pipeline.contracts.identity import contract_id
 
 DAY = date(2026, 11, 20)
@@ -50,7 +52,8 @@ JGB = Security(
 
 
 def listed(path: Path, *known: Security) -> tuple[Security, ...]:
-    [act] = load_member_votes(path, known=known)
+    in_tokyo = Merger(build_placeholder_network("YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"))
+    [act] = load_member_votes(path, known=known, merger=in_tokyo)
     assert isinstance(act, ListSecurities)
     return act.securities
 

@@ -60,7 +60,7 @@ def test_two_that_fit_equally_well_are_named_and_none_is_taken():
 
 def rows(path: Path, text: str, encoding: str = "utf-8") -> list[ListRow]:
     path.write_text(text, encoding=encoding)
-    return read_list_rows(path, FIELDS, ("since",), SetupError)
+    return read_list_rows(path, FIELDS, ("since",), SetupError, charset="cp932")
 
 
 def test_a_file_says_where_it_is_wrong(tmp_path: Path):

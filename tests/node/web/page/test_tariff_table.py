@@ -48,7 +48,7 @@ def parser() -> TariffParser:
 
 
 def read(text: str, encoding: str = "utf-8") -> ImportedTariffs:
-    return import_tariffs(text.encode(encoding), parser())
+    return import_tariffs(text.encode(encoding), parser(), "cp932")
 
 
 def rules_with(*tariffs: Any) -> Rules:
