@@ -168,9 +168,10 @@ class MirroredLedger:
     async def _watch(self, folder: Path) -> None:
         """Keep the alarm current, also while a write hangs."""
         reported: dict[str, CodedText] | None = None
+        loop = asyncio.get_running_loop()
         while True:
             self._progress.set()  # the ledger may have gained replicas
-            is_silent = asyncio.get_running_loop().time() - self._succeeded > SILENT_SECONDS
+            is_silent = loop.time() - self._succeeded > SILENT_SECONDS
             reason = self._fault or (CodedText("mirror_silent") if is_silent else None)
             code = "alarm_mirror" if self._is_required() else "alarm_mirror_optional"
             found = {_ABOUT: CodedText(code, folder=folder, reason=reason)} if reason else {}
@@ -178,4 +179,7 @@ class MirroredLedger:
                 with suppress(StoreFullError):
                     await self._store.write(partial(sync_alarms, about=_ABOUT, found=found))
                     reported = found
+            due = loop.time() + HEARTBEAT_SECONDS / 2
             await asyncio.sleep(HEARTBEAT_SECONDS / 2)
+            # A pause of this process is not the mirror's silence.
+            self._succeeded = min(loop.time(), self._succeeded + loop.time() - due)

@@ -167,7 +167,7 @@ class FolderLink:
 
     def faults(self) -> dict[str, str]:
         """Return, by client, warnings about files not picked up and answers that cannot be written."""
-        self._reported = self._list_unusable()
+        self._reported = self._list_unusable() | {*self._unwritten}
         found = {
             name: self._describe_hanging(inbox)
             or join_faults(*inbox.faults())
@@ -179,7 +179,8 @@ class FolderLink:
 
     def has_new_faults(self) -> bool:
         """Return whether a client's folders have begun or ceased to need help since the last `faults`."""
-        return self._list_unusable() != self._reported
+        unusable = self._list_unusable()  # one failed write is not urgent, but its end is
+        return not unusable <= self._reported <= unusable | {*self._unwritten}
 
     def _list_unusable(self) -> set[str]:
         return {

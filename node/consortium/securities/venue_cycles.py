@@ -28,6 +28,7 @@ _EEA: Final = "AT BE BG CY CZ DE DK EE ES FI FR GR HR HU IE IS IT LI LT LU LV MT
 _BOUND: Final = frozenset((*_EEA.split(), "GB"))
 _SWISS: Final = "CH"
 _SETTLED_IN_EUROPE: Final = _BOUND | {INTERNATIONAL, "EU"}
+_BOND_VENUES: Final = {"XLUX": "LU", "EMTF": "LU", "MOTX": "IT", "XMOT": "IT", "ETLX": "IT"}
 _OFF_VENUE: Final = ("XOFF", "XXXX", "XOTC", "SINT")
 
 
@@ -41,7 +42,7 @@ def find_bond_cycle(
     day, venue = facts.day, facts.venue
     if day < _SINCE or own_days <= 1 or venue in _OFF_VENUE or not may_be_debt(securities, isin, facts):
         return own_days
-    country, home = locate_place(venue, facts.currency), isin[:2]
+    country, home = _BOND_VENUES.get(venue) or locate_place(venue, facts.currency), isin[:2]
     if not country:
         return None if home == INTERNATIONAL else own_days
     if country not in _BOUND:

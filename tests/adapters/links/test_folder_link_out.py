@@ -76,7 +76,9 @@ async def test_a_delivery_that_cannot_be_written_stays_queued(tmp_path: Path) ->
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
     assert names(client.out_folder) == []
     assert "answers cannot be delivered: cannot write to" in link.faults()["client fund house"]
+    assert not link.has_new_faults()
     await link.send(Delivery("r-1", "fund house", "result", b"matched"))
+    assert link.has_new_faults()  # the alarm ends at once, or it would invite a second instruction by hand
     assert link.faults() == {}
 
 

@@ -3,6 +3,7 @@
 import asyncio
 import os
 import shutil
+import time
 from contextlib import aclosing, asynccontextmanager
 from pathlib import Path
 
@@ -151,6 +152,19 @@ async def test_blocks_wait_while_the_mirror_is_unmounted_unless_the_ledger_has_r
         replicas[0] = 3
         assert await waiting == BLOCKS[2]
         await wait_for_alarms(store, "alarm_mirror_optional")
+
+
+async def test_a_pause_of_the_node_is_not_blamed_on_the_mirror(settings, monkeypatch):
+    inner, raised = MemoryLedger(), []
+    async with mirrored(settings, inner) as (blocks, _):
+        await inner.append(BLOCKS[0][1], "0")
+        await anext(blocks)
+        monkeypatch.setattr(mirrored_ledger, "SILENT_SECONDS", 1.0)
+        monkeypatch.setattr(mirrored_ledger, "sync_alarms", lambda _, **given: raised.extend(given["found"]))
+        await asyncio.sleep(0.05)
+        time.sleep(1.2)  # noqa: ASYNC251 - the pause
+        await asyncio.sleep(0.1)
+    assert raised == []
 
 
 @pytest.mark.parametrize("on_ledger", [[BLOCKS[0][1]], [BLOCKS[0][1], b"another history"]])

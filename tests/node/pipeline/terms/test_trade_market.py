@@ -135,6 +135,7 @@ def allocate(state: NetworkState, isin: str, currency: str, fields: str):
         (EUROBOND, "USD", "423=1|120=JPY", UNKNOWN_DAYS),
         (EUROBOND, "USD", "423=1|120=USD", EUROPE),
         *((EUROBOND, "EUR", f"{T1_BOND}|30={one}", "2027-10-12") for one in ("XFRA", "XLON", "XSTO")),
+        *((EUROBOND, "EUR", f"{T1_BOND}|30={one}", "2027-10-12") for one in ("XLUX", "MOTX")),
         *((EUROBOND, "EUR", f"{T1_BOND}|30={one}", "2027-10-13") for one in ("XOFF", "XSES")),
         *(
             (EUROBOND, "EUR", f"{T1_BOND}|{one}", VENUE_IN_DOUBT)
