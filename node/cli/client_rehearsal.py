@@ -70,9 +70,8 @@ def _add_result(readiness: Readiness, screen: Screen) -> None:
         passing = sum(one.passes for one in report.cases)
         screen.add(Rank.RESULT, f"Go-live cases: {passing} of {len(report.cases)} pass.")
     # A wrong account is the one mistake in a list that no rehearsal can notice.
-    for first in readiness.instructions[:1]:
-        if account := _OWN_ACCOUNT.search(first.text):
-            screen.add(Rank.RESULT, f"Check the account of the first instruction: {account[1]}")
+    if account := _OWN_ACCOUNT.search(readiness.own_instruction):
+        screen.add(Rank.RESULT, f"Check the account of the first instruction: {account[1]}")
 
 
 def _describe_relationships(report: FirmReport) -> Iterator[str]:

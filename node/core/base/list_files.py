@@ -163,7 +163,7 @@ def recognise_list(
     header, *below = rows[first:] or [[]]
     remarks = {
         row.line: " ".join(filter(None, cells))
-        for row, cells, is_remark in zip(grid.rows[first + 1 :], below, _mark_remarks(below), strict=True)
+        for row, cells, is_remark in zip(grid.rows[first + 1 :], below, mark_remarks(below), strict=True)
         if is_remark
     }
     body = [
@@ -193,7 +193,7 @@ def recognise_list(
     )
 
 
-def _mark_remarks(rows: Sequence[Sequence[str]]) -> list[bool]:
+def mark_remarks(rows: Sequence[Sequence[str]]) -> list[bool]:
     """Tell for each row below the header whether it is a total, a footnote or a section's title.
 
     A lone cell may also be an entry that has only its code, if it looks like those of the full rows.

@@ -41,6 +41,8 @@ def list_mark_questions(survey: TableSurvey, questions: QuestionFile) -> Iterato
             choices["CODE" if is_located else "HEADING: CELL"] = "The row has this value"
             evidence = f"The sample has no {key}."
             proposed = "".join(getattr(infer_action_codes(column), action)[:1]) if column else ""
+            if column and proposed:
+                evidence += f" Its column {column.name} has {column.values[0]}, which goes with {proposed}."
         text = f"How does your file mark a {key} of a trade?"
         # `declare_marks` and `check_marks` judge the answer, beside the sample's other answers.
         yield FirmQuestion(key, text, evidence, proposed, choices, is_required=False, check=lambda _: "")

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from adapters.catalog import FORMATS, LAYOUTS
+from adapters.charsets import decode_text
 from canonical.message import Role
 from canonical.problems import Rule
 from node.consortium.network.network_file import Institution
@@ -140,14 +141,17 @@ def draft_file_client(
     """Draft a client that exchanges files in folders. fields: its field list. Raises SampleError."""
     raw = read_client_file(samples[0])
     further = {str(one): read_client_file(one) for one in samples[1:]}
-    every, known = [raw, *further.values()], [] if fields else [*find_fitting_mappings(raw).values()]
+    every = [raw, *further.values()]
+    # A shipped table may be saved in another character set than its mapping's.
+    fitted = every if fields or find_fitting_mappings(raw) else [_recode(one, options) for one in every]
+    known = [] if fields else [*find_fitting_mappings(fitted[0]).values()]
     if not known or (form := known[0].mapping.format) in LAYOUTS:
         source = detect_source(
             every, fields.read_bytes() if fields else None, options.answers, options.charset
         )
         is_declared = options.answers or options.is_blotter
-        shipped = None if is_declared else _find_shipped(known, source.format, every)
-        client = _draft_layout(source, shipped, raw, firm.role)
+        shipped = None if is_declared else _find_shipped(known, source.format, fitted)
+        client = _draft_layout(source, shipped, raw, fitted[0], firm.role)
     elif form in _EXAMPLES:
         client = _draft_swift(form, every, firm.role, options.answers)
     else:
@@ -194,15 +198,21 @@ def is_other_type(message: MappingTrialMessage) -> bool:
     return is_unread and all(one.rule is Rule.UNSUPPORTED for one in message.fields)
 
 
-def _draft_layout(source: TableSource, shipped: LoadedMapping | None, raw: bytes, role: Role) -> NewClient:
-    """Draft a client with its own layout. Its table is read later, with the master data."""
+def _recode(raw: bytes, options: DraftOptions) -> bytes:
+    return decode_text(raw, options.charset, is_strict=False).encode("utf-8-sig", "replace")
+
+
+def _draft_layout(
+    source: TableSource, shipped: LoadedMapping | None, raw: bytes, fitted: bytes, role: Role
+) -> NewClient:
+    """Draft a client with its own layout. Its table is read later. fitted: the sample as `shipped` reads."""
     read: Sequence[MappingTrialMessage] = ()
     form, message, text, layout = source.format, _INBOUND, "", source.layout
     if shipped:
         message, text = shipped.mapping.message, f'extends = "{shipped.name}"\n'
-        layout, read = shipped.mapping.layout, try_mappings(raw, {message: shipped}).messages
+        layout, read = shipped.mapping.layout, try_mappings(fitted, {message: shipped}).messages
     # A shipped mapping has read the sample in its own character set, which its headings prove.
-    charset = layout["encoding"] if shipped and "columns" in layout else source.charset
+    charset = layout["encoding"] if shipped and "columns" in layout and fitted == raw else source.charset
     copies = _COPIES.get((form, role), {})
     outbound = [*(one for names in name_answer_mappings(form).values() for one in names), *copies.values()]
     mappings = draft_answer_mappings(form, outbound, layout, raw, role, charset)

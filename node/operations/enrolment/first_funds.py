@@ -172,7 +172,7 @@ def _list_columns(raw: bytes, needed: set[str], choices: Choices) -> list[tuple[
         if not has_codes or get_close_matches(one.name.lower(), FUND_FIELDS, n=1, cutoff=0.8)
     )
     return [
-        (one, field or ("" if one.place in needed or _propose(one) != [IGNORED] else IGNORED))
+        (one, field or ("" if one.place in needed or _propose(one) not in ([], [IGNORED]) else IGNORED))
         for one, field in filled
     ]
 
@@ -209,8 +209,8 @@ def _propose(column: SampleColumn) -> list[str]:
         return close or [IGNORED]
     has_digits = measure_share(column, lambda text: any(map(str.isdigit, text)))
     words = {"safekeeping": _ACCOUNT_WORDS} if has_digits else {}
-    words |= {"account": r"fund|fonds|portfolio|mandate"} if _is_key(column) else {}
-    return [*close, *(one for one in propose_by_words(column, words) if one not in close)] or [IGNORED]
+    words |= {"account": r"fund|fonds|portfolio|mandate|^(?:code|id|no\.?)$"} if _is_key(column) else {}
+    return [*close, *(one for one in propose_by_words(column, words) if one not in close)]
 
 
 def _is_key(column: SampleColumn) -> bool:

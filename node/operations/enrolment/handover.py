@@ -43,6 +43,7 @@ _ROWS_MAX: Final = 1_000_000  # a list of securities may be long
 _ROWS_JUDGED: Final = 500
 _STANDARD: Final = re.compile(r"\{1:F|:16R:GENL|urn:iso:std:iso:20022|<SctiesTradConf")
 _QUANTITY_WORDS: Final = {"quantity", "qty", "shares", "units", "nominal"}
+_HOLDINGS: Final = re.compile(r"^\W*(?:holdings?|positions?)\b|market value|bestand|残高|保有", re.IGNORECASE)
 _DATE: Final = re.compile(r"\d{1,4}[-/.年]\w{1,3}[-/.月]\d{1,4}|20\d{6}")
 
 
@@ -224,11 +225,12 @@ def _is_trade_document(text: str) -> bool:
 
 def _has_trades(grid: Grid) -> bool:
     """Return whether a table has a quantity with another term of a trade, or sides with dates."""
-    for row in grid.rows[:HEADER_ROWS_MAX]:
+    top = grid.rows[:HEADER_ROWS_MAX]
+    is_holdings = any(_HOLDINGS.search(one.text) for row in top for one in row.cells)  # they have prices too
+    terms = "trade_date|side" if is_holdings else "price|trade_date|side|net"
+    for row in top:
         meanings = " ".join(find_meaning(one.text) for one in row.cells if one.text)
-        if any(_is_quantity(one.text) for one in row.cells) and re.search(
-            "price|trade_date|side|net", meanings
-        ):
+        if any(_is_quantity(one.text) for one in row.cells) and re.search(terms, meanings):
             return True
     columns = _list_columns(grid)
     has_sides = any(is_mostly(one, lambda text: text.upper() in SIDES) for one in columns)

@@ -20,9 +20,10 @@ from adapters.formats.delimited.layout import DelimitedLimits
 from adapters.formats.delimited.rows import FileRejectedError
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Role
+from canonical.problems import shortened
 from canonical.rules.tolerance import Holder
 from node.consortium.setup.cards import SetupError
-from node.core.base.list_files import FAULTS_MAX, read_list_file
+from node.core.base.list_files import FAULTS_MAX, mark_remarks, read_list_file
 from node.core.base.private_file import make_private_folder, write_private
 from node.core.rules.usual_tolerances import ANY_CURRENCY, StatedLimit, UsualTolerances
 from node.onboarding.new_client.client_files import DRAFTS_FOLDER
@@ -168,7 +169,13 @@ class _ListReader:
         if faults := [*self._check_columns(table)]:
             self.faults += faults
             return
-        for row in table.rows:
+        cells = [[_clean(one.text) for one in row.cells] for row in table.rows]
+        for row, texts, is_remark in zip(table.rows, cells, mark_remarks(cells), strict=True):
+            text, *others = [*filter(None, texts)] or [""]
+            # A field's name has several words too, so its shape tells no sentence from it.
+            if (is_remark or (" " in text and not others)) and find_fields(text) is None:
+                self.remarks.append(f'line {row.line} is no entry, and is left out: "{shortened(text)}"')
+                continue
             try:
                 self._read_row(table, row)
             except _UnclearCellError as error:

@@ -155,5 +155,5 @@ def _fund(row: ListRow) -> dict[str, Any]:
         for code in row.cells.get(name, "").split(BETWEEN)
         if code.strip() and (name != "lei" or code != row.cells["account"])
     ]
-    named = {"name": row.cells["name"]} if row.cells.get("name") else {}
+    named = {"name": re.sub(r"[ \t\r\n\xa0]+", " ", row.cells["name"])} if row.cells.get("name") else {}
     return {"account": {"code": row.cells["account"]}, "aliases": aliases, **named}

@@ -137,6 +137,7 @@ class Readiness:
 
     terms: proposed, by the counterparty's LEI. signatures: those that no signing request asks for.
     rejected: the number of the firm's rejected messages. accepted: of its trades with an accepted one.
+    own_instruction: the text of the firm's first one, if it has any.
     further: the obstacles of custodians that would not be activated yet.
     """
 
@@ -147,6 +148,7 @@ class Readiness:
     instructions: list[Specimen]
     rejected: int
     accepted: int
+    own_instruction: str
     further: list[str]
 
 

@@ -21,7 +21,13 @@ from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.case_trades import CaseMarket, list_markets
 from node.operations.rehearsal.cases import PlayedCases, play_cases
 from node.operations.rehearsal.proposed_terms import TermsChoice, choose_terms
-from node.operations.rehearsal.readiness import FirmReport, Readiness, RelationshipResult, join_examples
+from node.operations.rehearsal.readiness import (
+    FirmReport,
+    Readiness,
+    RelationshipResult,
+    Specimen,
+    join_examples,
+)
 from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
@@ -97,13 +103,23 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
         ),
         rejected=today.rejected,
         accepted=sum(not one.is_rejected for trades in today.trades.values() for one in trades),
+        own_instruction=_find_own_instruction(assumed, [*today.instructions, *later.instructions]),
         further=[*_list_further_needs(assumed, later, cured)] if assumed.waiting else [],
     )
 
 
+def _find_own_instruction(assumed: Assumptions, written: Sequence[Specimen]) -> str:
+    own = {
+        one.name for one in (*assumed.clients, *assumed.waiting) if one.institution == assumed.plan.firm.lei
+    }
+    return next((one.text for one in written if one.client in own), "")
+
+
 def _list_further_needs(assumed: Assumptions, later: SampleRun, cured: SampleRun) -> Iterator[str]:
     """Yield the obstacles that only the unconfirmed custodians would raise. later: the run with them."""
-    yield from (one for one in later.obstacles if one not in cured.obstacles)
+    for (lei, reason), funds in later.held.items():
+        if (lei, reason) not in cured.held:
+            yield f"{assumed.get_name(lei)} needs more for {join_examples(funds)}: {reason}"
     for lei, funds in later.without_account.items():
         if further := [one for one in funds if one not in cured.without_account[lei]]:
             yield describe_missing_accounts(assumed.get_name(lei), further)

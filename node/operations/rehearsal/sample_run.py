@@ -134,7 +134,7 @@ class SampleRun:
         self._stated_in = defaultdict[str, list[TradeMessage]](list)  # the firm's messages, by source
         self._real = set[str]()  # the sources of the samples' messages
         self._marked = defaultdict[tuple[str, str], list[TouchCause]](list)  # by counterparty and reference
-        self._held = defaultdict[tuple[str, str], list[str]](list)  # funds, by firm and reason
+        self.held = defaultdict[tuple[str, str], list[str]](list)  # funds, by firm and reason
 
     def play(self, samples: Samples, progress: Progress, client: str) -> None:
         """Run and judge the samples. client: the draft whose instructions are listed first."""
@@ -355,7 +355,7 @@ class SampleRun:
             ]
             # Which of its banks a counterparty connects is no obstacle for this firm.
             for one in (each for each in holds[lei] if lei == self._firm.lei or not each.is_unconnected):
-                self._held[lei, one.reason].append(one.fund)
+                self.held[lei, one.reason].append(one.fund)
             funds = self._stage.list_funds_without_account(lei, result.trade)
             self.without_account[lei] += funds
             # The instruction leaves, but no custodian knows such an account.
@@ -376,9 +376,9 @@ class SampleRun:
 
     def _describe_holds(self) -> Iterator[str]:
         plan, name = self._assumed.plan, self._assumed.get_name
-        for (lei, reason), funds in self._held.items():
+        for (lei, reason), funds in self.held.items():
             yield f"the instruction of {name(lei)} for {join_examples(funds)} is held: {reason}"
-        for lei in plan.firms if self._held else ():
+        for lei in plan.firms if self.held else ():
             if lei not in self._assumed.unseen and not plan.list_ssis(lei):
                 yield f"{name(lei)} has no SSIs: give --ssis to a new firm, or import them on the page"
 

@@ -213,8 +213,8 @@ class SecurityListReader:
         _check_isin(isin, row, listings, is_receipt=self._has_receipts)
         if (stated := row.get("kind") or row.get("cfi")) and not kind and not counted:
             self.unknown_types[stated[:_CODE_MAX]] += 1
-        name = INVISIBLE.sub(" ", row.get("name", "")[:_NAME_MAX])
-        english = INVISIBLE.sub(" ", row.get("english_name", "")[:_NAME_MAX])
+        texts = (row.get(one, "")[:_NAME_MAX].replace("\xa0", " ") for one in ("name", "english_name"))
+        name, english = (INVISIBLE.sub(" ", one) for one in texts)
         coupon = self._read_coupon(row, kind) if is_bond and "coupon" in row else ""
         return SecurityRecord(isin, name, english, kind, counted, coupon, listings)
 

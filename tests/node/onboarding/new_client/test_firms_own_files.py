@@ -1,6 +1,7 @@
 """A firm's folder is taken as it is: its names, lists and remarks, and only the banks that it confirms."""
 
 import json
+import re
 import tomllib
 from pathlib import Path
 
@@ -79,6 +80,12 @@ def test_a_damaged_account_is_refused(account: str):
     assert (code, "line 3, safekeeping" in shown) == (2, True)
 
 
+def test_a_column_without_evidence_gets_no_proposal():
+    add("--answer=files.use:funds.csv=funds", funds="Code,Desk,Custodian BIC\nF1,A,CUSTGB2L\nF2,B,CUSTGB2L\n")
+    asked = {key: row["Proposed"] for key, row in read_questions(DESK).items() if key.startswith("funds.")}
+    assert asked == {"funds.column:Code": "account", "funds.column:Desk": ""}
+
+
 def test_two_columns_are_not_proposed_for_one_field():
     add(funds="accountNo,fundCode,trusteeBic\n55001,F1,CUSTGB2L\n55101,F2,CUSTGB2L\n")
     asked = {key: row["Proposed"] for key, row in read_questions(DESK).items() if key.startswith("funds.")}
@@ -92,7 +99,7 @@ def test_two_columns_are_not_proposed_for_one_field():
 def test_an_unconfirmed_bank_gives_a_note_and_a_confirmed_one_an_obstacle():
     funds = "Fund Code,Custodian BIC\nF1,CUSTGB2L\n"  # without its account
     _, shown = add(funds=funds)
-    assert "Note: once its bank is confirmed, the instruction of Harbour" in shown
+    assert re.search(r"Note: once its bank is confirmed, Harbour[^:]* needs more for F1: ", shown)
     assert "Obstacle: the instruction" not in shown
     assert (
         "Obstacle: the instruction of Harbour" in add("--answer=custodian.stops:CUSTGB2L=yes", funds=funds)[1]

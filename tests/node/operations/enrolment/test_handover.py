@@ -59,6 +59,14 @@ SSIS = "Market,PSET,Agent BIC\nJP,JJSDJPJT,CUSTJPJT\n"
             "Custody Account No,Market Code,Securities ID,Holding\n55-01,JP,JP3633400001,500\n",
             "securities",
         ),
+        "holdings with prices": (
+            "Holdings 31.12.2026\nPortfolio;ISIN;Name;Units;Price\nF-01;FR0000120321;Oreal;1.000;370,00\n",
+            "securities",
+        ),
+        "a holding company": (
+            "ISIN,Name,Units,Price\nNL0010273215,ASML Holding,10,600\n",
+            "samples",
+        ),
         "an account's securities": ("Account,ISIN\nF1,JP3633400001\nF1,JP3435000009\n", "securities"),
         "brokers": ("Broker Code,Broker Name,BIC\nK17,Minato Securities,MNTOJPJT\n", "counterparties"),
         "funds with their LEIs": (f"Fund Code,LEI\nF1,{LEI}\n", "funds"),

@@ -53,6 +53,18 @@ def test_each_form_of_a_list_gives_the_same_limits(form):
     assert (found.holds, is_tolerance_list(Path("list.csv"), "cp932")) == (None, True)
 
 
+@pytest.mark.parametrize("last", ['"Approved by Risk, 2026",,', "Total,1.55,", "* reviewed yearly,,"])
+def test_a_remark_below_the_limits_is_left_out(last):
+    told = []
+    found = read(f"Field,EUR,USD\nNet amount,1.50,2\nCommission,0.05,0.05\n{last}\n", notify=told.append)
+    assert (len(found.limits), len(told), "line 4 is no entry" in told[0]) == (4, 1, True)
+
+
+def test_a_field_without_its_limit_is_no_remark():
+    with pytest.raises(SetupError, match="line 3: the limit is missing"):
+        read("Field,EUR,USD\nNet,1.50,2\nGross amount,,\n")
+
+
 @pytest.mark.parametrize(
     ("role", "word", "holder"),
     [
