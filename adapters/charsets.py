@@ -156,7 +156,8 @@ def xml_to_utf_8(raw: bytes, charset: str = UTF_8) -> bytes:
 def find_usual_charset(bic: str | None, time_zone: str) -> Charset:
     """Return the set of plain CSV files in the country of a firm's BIC, or else in a time zone."""
     place = bic[4:6] if bic else time_zone
-    return next((one for one, places in _REGIONS.items() if place in places.split()), "cp1252")
+    found: list[Charset] = [one for one, places in _REGIONS.items() if place in places.split()]
+    return found[0] if found else "cp1252"
 
 
 def compose_accents(text: str) -> str:

@@ -106,20 +106,28 @@ def add(
         return
     details = {"name": name, "role": role, "bic": bic, "codes": [*map(_split_code, code or ())]}
     new = Addition(folder, ClientFiles(folder, client), institution, details, counterparty or (), screen)
-    if handover and new.files.active.exists() and not replace:
-        raise SetupError(_LIVE_ADVICE.format(client=client, questions=new.files.questions))
-    new.files.check_unused(replace=replace or (new.questions.is_resumed and not new.files.active.exists()))
+    _check_name(new, client, has_handover=bool(handover), replace=replace)
     partner, choices = new.check_request(has_lists=bool(funds or ssis)), _sort_choices(column)
     _give_answers(context, new, choices[""], answer or ())
     given = FirmFiles(new, sample or (), funds=funds, ssis=ssis, securities=securities, fields=fields)
-    given.propose_charset(handover)
-    if handover:
-        given.add_folder(handover, Path(context.with_resource(TemporaryDirectory())))
+    _take_files(context, given, handover)
     session = {"sender": sender, "host": host, "port": port, "allowed_addresses": allow, "files": files}
-    given.show_charset()
     options = DraftOptions((), partner, is_blotter=blotter, charset=new.questions.charset)
     data = given.read_lists(prepared_by, choices)
     _draft_and_prove(new, given, data, custodian or (), session, options=options, tariffs=tariffs)
+
+
+def _check_name(new: Addition, client: str, *, has_handover: bool, replace: bool) -> None:
+    if has_handover and new.files.active.exists() and not replace:
+        raise SetupError(_LIVE_ADVICE.format(client=client, questions=new.files.questions))
+    new.files.check_unused(replace=replace or (new.questions.is_resumed and not new.files.active.exists()))
+
+
+def _take_files(context: typer.Context, given: FirmFiles, handover: Path | None) -> None:
+    given.propose_charset(handover)
+    if handover:
+        given.add_folder(handover, Path(context.with_resource(TemporaryDirectory())))
+    given.show_charset()
 
 
 def _give_answers(context: typer.Context, new: Addition, columns: Choices, answers: Sequence[str]) -> None:

@@ -149,6 +149,7 @@ def test_open_trades_are_answered_corrected_and_cancelled_after_redrafting(form:
     assert Path(f"sp1/mappings/{form}/trades.toml").read_text() == files.read_draft(form)
     run(f"client activate sp1 {form}")
     changed = {"mappings": f"../mappings/{form}@2", "reads": {"trades-2": "trades-2"}}
+    changed |= {} if form == "fixed_width" else {"charset": "cp932"}  # in which the sample was read
     assert tomllib.loads(active.read_text()) == tomllib.loads(before) | changed
 
     list(take(form))

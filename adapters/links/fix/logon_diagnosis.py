@@ -3,7 +3,6 @@
 import asyncio
 import re
 from datetime import UTC, datetime
-from functools import reduce
 from pathlib import Path
 
 from adapters.clock import current_time
@@ -131,7 +130,9 @@ def list_gap_faults(state_dir: Path, session: str, client: str) -> dict[str, str
         str(one[0]) if len(one) == 1 else CodedText("fix_number_range", first=one[0], last=one[-1])
         for one in lost[-_RANGES_SHOWN:]
     ]
-    shown: str = reduce(lambda first, last: CodedText("fix_number_list", first=first, last=last), spans)
+    shown = spans[0]
+    for span in spans[1:]:
+        shown = CodedText("fix_number_list", first=shown, last=span)
     text = CodedText("fix_messages_lost", client=client, numbers=shown, count=sum(map(len, lost)))
     return {f"{client}/left out": text}
 

@@ -42,10 +42,10 @@ def record_charsets(settings: NodeSettings, network: Network, connection: sqlite
         if one.charset or not one.format.takes_charset or not one.reads:
             continue
         stored = [extract_sent_file(raw) for (raw,) in fetch_all(connection, _LATEST, one.name)]
+        if not stored:
+            continue
         with suppress(YakujoError):  # starting the client reports it
-            if charset := stored and find_other_charset(
-                build_client(one, network, settings.provider_bic), stored
-            ):
+            if charset := find_other_charset(build_client(one, network, settings.provider_bic), stored):
                 clients[at] = one.model_copy(update={"charset": charset})
                 _write_charset(settings, one.name, charset)
     return (

@@ -1,7 +1,7 @@
 """Rehearse a firm: its samples under today's rules and under the proposed terms, and the go-live cases."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from canonical.message import Kind, Role
 from canonical.rules import Rules
@@ -41,9 +41,18 @@ MARKETS_MAX: Final = 50
 _TERMS_MAY_END: Final = {*RULE_CAUSES, TouchCause.CHARGES, TouchCause.PRICE}
 
 
+class _Runs(NamedTuple):
+    """The samples under today's rules and under the proposed ones, and the go-live cases."""
+
+    today: SampleRun
+    cured: SampleRun
+    played: PlayedCases
+    markets: Sequence[CaseMarket]
+
+
 def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_: None) -> Readiness:
     """Rehearse in temporary stores. client: the draft whose instructions come first. Raises YakujoError."""
-    firm, assumed, samples = plan.firm, Assumptions(plan), Samples(plan)
+    assumed, samples = Assumptions(plan), Samples(plan)
 
     def run_samples(rules: Mapping[str, Rules], *further: ClientSettings) -> SampleRun:
         with plan.run([*assumed.clients, *further], assumed.build_network(rules)) as run:
@@ -58,13 +67,38 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
     changed = {lei: rules for lei, cure in terms.items() if (rules := _apply(assumed, lei, cure))}
     causes = {one.cause for lei in changed for one in today.rank_causes(lei)}
     cured = run_samples(changed) if assumed.tariffs or causes & _TERMS_MAY_END else today
+    report = _build_report(assumed, _Runs(today, cured, played, markets), choices, changed)
+    found = (*report.missing_accounts, *_list_obstacles(assumed, today, cured, played), *report.unknown_marks)
+    obstacles = [*dict.fromkeys((*(one.obstacle for one in choices.values() if one.obstacle), *found))]
+    proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
+    # What a further bank would need is outside the rate, since that bank is not activated.
+    later = run_samples(changed, *assumed.waiting) if assumed.waiting else today
+    return Readiness(
+        *(
+            report,
+            proposed,
+            obstacles,
+            [*_check_relationships(plan)],
+            today.instructions or later.instructions,
+        ),
+        rejected=today.rejected,
+        accepted=sum(not one.is_rejected for trades in today.trades.values() for one in trades),
+        own_instruction=_find_own_instruction(assumed, [*today.instructions, *later.instructions]),
+        further=[*_list_further_needs(assumed, later, cured)] if assumed.waiting else [],
+    )
+
+
+def _build_report(
+    assumed: Assumptions, runs: _Runs, choices: Mapping[str, TermsChoice], changed: Mapping[str, Rules]
+) -> FirmReport:
+    plan, firm, (today, cured, played, markets) = assumed.plan, assumed.plan.firm, runs
     funds = list_funds_without_account(assumed, cured, played.without_account)
-    names = {lei: assumed.get_name(lei) for lei in terms} | (
+    names = {lei: assumed.get_name(lei) for lei in choices} | (
         {"": "unknown counterparty"} if "" in today.trades else {}
     )
     days = [one.terms.trade_date for one in today.stated]
     gaps = describe_gaps(plan.list_ssis(firm.lei), plan.network.markets, firm.role, firm.bic)
-    report = FirmReport(
+    return FirmReport(
         *(firm.name, firm.lei, plan.settings.sp, plan.today),
         period=(min(days), max(days)) if days else None,
         relationships=[
@@ -87,24 +121,6 @@ def rehearse(plan: PlannedNode, client: str = "", progress: Progress = lambda *_
         has_tariff=bool(assumed.tariffs),
         missing_accounts=[describe_missing_accounts(firm.name, funds)] if funds else [],
         unknown_marks=[*_list_unknown_marks(plan)],
-    )
-    found = (*report.missing_accounts, *_list_obstacles(assumed, today, cured, played), *report.unknown_marks)
-    obstacles = [*dict.fromkeys((*(one.obstacle for one in choices.values() if one.obstacle), *found))]
-    proposed = {lei: terms[lei] for lei in changed if lei in plan.firms}
-    # What a further bank would need is outside the rate, since that bank is not activated.
-    later = run_samples(changed, *assumed.waiting) if assumed.waiting else today
-    return Readiness(
-        *(
-            report,
-            proposed,
-            obstacles,
-            [*_check_relationships(plan)],
-            today.instructions or later.instructions,
-        ),
-        rejected=today.rejected,
-        accepted=sum(not one.is_rejected for trades in today.trades.values() for one in trades),
-        own_instruction=_find_own_instruction(assumed, [*today.instructions, *later.instructions]),
-        further=[*_list_further_needs(assumed, later, cured)] if assumed.waiting else [],
     )
 
 

@@ -32,7 +32,7 @@ async def report_life(folder: Path, probe: Callable[[], Awaitable[object]]) -> N
         feed_watchdog()
         try:
             path.touch(mode=0o600)
-            os.utime(path, (epoch_seconds(),) * 2)
+            os.utime(path, (now := epoch_seconds(), now))
         except OSError as error:  # confirming trades matters more
             log.warning("sign_of_life_not_written", reason=error.strerror)
         await asyncio.sleep(PROBE_SECONDS)

@@ -103,6 +103,9 @@ SPEAKERS = (
         f"node/operations/enrolment/{name}.py"
         for name in ("handover", "first_data", "first_funds", "broker_accounts", "list_questions")
     ),
+    "node/operations/enrolment/list_kinds.py",  # the same
+    "node/operations/enrolment/counterparty_codes.py",  # the same
+    "node/onboarding/new_client/stored_charsets.py",  # tells a client's stored workbooks from its text files
     "node/operations/enrolment/tolerance_*.py",  # reads its table of tolerances
     "node/onboarding/new_client/change_marks.py",  # uses the vocabulary of tables
     "node/operations/recovery/custodian_list.py",  # reads a custodian's list
