@@ -239,3 +239,11 @@ async def test_a_trade_that_an_earlier_release_set_apart_is_not_sent_again(tmp_p
 
 def list_choices(text):
     return html.fromstring(text).xpath("//form[@class='decide']/button/@value")
+
+
+@pytest.mark.parametrize(("saved", "is_shown"), [("cp932", True), ("utf-8", False)])
+async def test_a_preview_shows_names_as_they_were_read_unless_the_file_is_unicode(tmp_path, saved, is_shown):
+    header, row = write(FRIDAY, BROKER).decode().splitlines()
+    async with open_firms(tmp_path) as firms:
+        text = await preview(firms.manager, f"{header},Remarks\n{row},至急\n".encode(saved))
+    assert bool(re.search(r"is read as cp932\..*<bdi>至急</bdi>", text)) is is_shown
