@@ -18,7 +18,7 @@ SAMPLES = TESTS.parent / "conf" / "samples"
 def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path, count: int):
     """A file that was cut off between two trades is then no shorter list. Header and trailer may count."""
     rows = (SAMPLES / "allocations.csv").read_bytes()
-    mapping = draft(tmp_path, rows + b"TRL,%d\r\n" % count, "irrelevant")
+    mapping = draft(tmp_path, rows + b"TRL,%d\r\n" % count, "irrelevant", charset="cp932")
     for end, is_read in ((b"TRL,%d\r\n" % count, True), (b"TRL,%d\r\n" % (count + 1), False), (b"", False)):
         assert [one["ok"] for one in read(mapping, rows + end)] == [is_read]
 
