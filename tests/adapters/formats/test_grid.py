@@ -8,15 +8,15 @@ from openpyxl import Workbook
 from openpyxl.styles import Font
 
 from adapters.formats.delimited import workbook_sheet
-from adapters.formats.delimited.grid import GridCell, read_grid
+from adapters.formats.delimited.grid import GridCell, read_grid, to_unicode
 from adapters.formats.delimited.rows import FileRejectedError
 from canonical.problems import Rule
 
 TRADES = [["Side", "Code", "Qty", "Price"], ["Buy", 7203, 100, 2.854]]
 
 
-def grid_of(raw: bytes):
-    return read_grid(raw, bytes_max=100_000, rows_max=100)
+def grid_of(raw: bytes, charset: str = "utf-8"):
+    return read_grid(to_unicode(raw, charset), bytes_max=100_000, rows_max=100)
 
 
 def saved(book: Workbook) -> bytes:
@@ -38,7 +38,7 @@ def book_of(**sheets: list) -> Workbook:
 @pytest.mark.parametrize("first", ["", "sep=;"])
 def test_a_single_trade_below_titles_is_read(encoding: str, first: str):
     text = f'{first}\n約定一覧\n単位：千株\n\n口座;数量;単価\n="0123";"1;5";2,5\n'
-    grid = grid_of(text.encode(encoding))
+    grid = grid_of(text.encode(encoding), "cp1252" if encoding.startswith("utf") else encoding)
     assert grid.delimiter == ";"
     assert [row.line for row in grid.rows] == [2, 3, 5, 6]
     assert [cell.text for cell in grid.rows[0].cells] == ["約定一覧", "", ""]
@@ -46,11 +46,14 @@ def test_a_single_trade_below_titles_is_read(encoding: str, first: str):
 
 
 def test_a_western_file_keeps_its_per_mille_sign():
-    assert grid_of("Stück;Provision in ‰\n1;2\n".encode("cp1252")).rows[0].cells[1].text == "Provision in ‰"
+    assert (
+        grid_of("Stück;Provision in ‰\n1;2\n".encode("cp1252"), "cp1252").rows[0].cells[1].text
+        == "Provision in ‰"
+    )
 
 
 def test_a_western_file_keeps_its_euro_sign():
-    grid = grid_of("Stück;Kurs (€)\n1;2\n".encode("cp1252"))
+    grid = grid_of("Stück;Kurs (€)\n1;2\n".encode("cp1252"), "cp1252")
     assert [cell.text for cell in grid.rows[0].cells] == ["Stück", "Kurs (€)"]
 
 
