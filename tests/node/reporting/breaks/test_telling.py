@@ -15,7 +15,7 @@ from scenes.nodes.scene import DAY, Scene, in_folder, running, until
 from scenes.page.break_views import AT, day_of, viewed
 
 from adapters.clock import current_time, epoch_microseconds
-from node.daemon import compose
+from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.counterparty_timing import (
     CounterpartyTiming,
@@ -107,14 +107,14 @@ async def test_a_rejection_is_shown_although_nobody_has_reported_the_trade(scene
     assert [count for *_, count in rejected()] == [2], "it is still one message, and still wrong"
 
 
-async def test_a_message_for_which_a_full_disk_had_no_room_needs_no_correction(
+async def test_a_message_that_hit_an_internal_error_needs_no_correction(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(compose, "_accepts", lambda _: lambda: False)
-    async with running(in_folder(tmp_path, MemoryLedger())) as full:
-        await full.sp2.arrives("investor", file(block("A1", order="T1")))
-        await full.settled()
-        [left] = day_of(full.sp2, INVESTOR).rejected
+    monkeypatch.setattr(Client, "read", lambda *_: 1 / 0)
+    async with running(in_folder(tmp_path, MemoryLedger())) as faulty:
+        await faulty.sp2.arrives("investor", file(block("A1", order="T1")))
+        await faulty.settled()
+        [left] = day_of(faulty.sp2, INVESTOR).rejected
     assert left.step is not None
     assert left.step.en == "Nothing is wrong with it. Send it again later."
 

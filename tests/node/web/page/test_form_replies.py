@@ -106,6 +106,12 @@ async def click(tab, target):
         await target.click()
 
 
+async def go_back(tab):
+    """Go back from within the page. Chromium refuses `tab.go_back()` for a moment after a navigation."""
+    async with tab.expect_navigation():
+        await tab.evaluate("setTimeout(() => history.back())")
+
+
 def find_button(tab, name):
     return tab.get_by_role("button", name=name, exact=True)
 
@@ -138,7 +144,7 @@ async def test_typed_trades_return_after_an_error_and_after_back(tmp_path):
             await tab.keyboard.type(text)
             await tab.keyboard.press("Tab")
         await click(tab, tab.locator("#typed button.main"))
-        await tab.go_back()
+        await go_back(tab)
         await expect(tab.get_by_label("Price 1")).to_have_value("28x5")
         await click(tab, tab.locator("#typed button.main"))
         await click(tab, find_button(tab, "Confirm and preview"))
@@ -172,6 +178,6 @@ async def test_a_tariff_outlasts_an_import_and_back_from_its_review(tmp_path):
             assert "2099" in await since.input_value()
         await tab.get_by_label("Tariff 1 / Minimum").fill("500")
         await click(tab, find_button(tab, "Review"))
-        await tab.go_back()
+        await go_back(tab)
         await expect(tab.get_by_label("Tariff 1 / Rate")).to_have_value("9 bp")
         await expect(tab.get_by_label("Tariff 1 / Minimum")).to_have_value("500")
