@@ -17,7 +17,7 @@ from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
-from node.workflow.audit_trail.action_messages import list_proposed
+from node.workflow.action_handlers.action_messages import list_proposed
 from node.workflow.trade_actions.approval import DAYS_BACK
 from node.workflow.uploads.approval import decode_upload
 from node.workflow.uploads.correction_preview import read_request

@@ -27,7 +27,7 @@ from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import TracedMessage
 from node.reporting.inspection.trade_trace import list_trade_messages
-from node.workflow.audit_trail.action_messages import Authors, find_authors
+from node.workflow.action_handlers.action_messages import Authors, find_authors
 
 RAW_MAX = 20  # messages shown with their raw bytes
 PROBLEMS_MAX = 5  # shown of one rejected message

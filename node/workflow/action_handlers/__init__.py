@@ -7,6 +7,7 @@ From a request to the intake:
     earlier_messages               decides whether an action may pass the firm's unread messages
     take_overs                     withdraws the queued instructions that a user will send by hand
     audit_records                  the record of each action, which the firm's providers share
+    action_messages                the messages that an action or upload sent, and the users behind a message
 
 The two-person rule, whose conditions are in node.workflow.trade_actions.approval:
     approval_gate                  sends an action, or holds it for a second person

@@ -25,7 +25,7 @@ from node.pipeline.trade_view.trade_summary import read_trade
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.security_names import bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
-from node.workflow.audit_trail.action_messages import find_accepted
+from node.workflow.action_handlers.action_messages import find_accepted
 from node.workflow.audit_trail.models import AuditChange
 from node.workflow.trade_actions.restatement import Calculated, Stating
 from node.workflow.uploads.approval import WHOLE_UPLOAD

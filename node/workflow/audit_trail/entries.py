@@ -34,10 +34,10 @@ from node.reporting.inspection.rule_proposals import (
 )
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
+from node.workflow.action_handlers.action_messages import DISMISSAL, find_decision, list_proposed, list_sent
 from node.workflow.action_handlers.approval_gate import has_unread_messages
 from node.workflow.action_handlers.lapses import is_lapse_recorded
 from node.workflow.action_handlers.rule_changes import RULE_CHANGE
-from node.workflow.audit_trail.action_messages import DISMISSAL, find_decision, list_proposed, list_sent
 from node.workflow.audit_trail.changes import (
     SETTLEMENT_PREFIXES,
     compare_messages,

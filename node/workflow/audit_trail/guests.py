@@ -19,7 +19,7 @@ from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import list_trade_messages
-from node.workflow.audit_trail.action_messages import find_authors
+from node.workflow.action_handlers.action_messages import find_authors
 from node.workflow.audit_trail.changes import compare_details, compare_fund
 from node.workflow.audit_trail.models import AuditChange, AuditEntry, AuditOutcome
 from node.workflow.audit_trail.outcomes import explain_entry

@@ -27,7 +27,7 @@ from node.reporting.inspection.trades import find_trade_ids
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
 from node.reporting.trade_index.text_folding import fold_text
-from node.workflow.audit_trail.action_messages import find_authors, list_proposed
+from node.workflow.action_handlers.action_messages import find_authors, list_proposed
 from node.workflow.audit_trail.guests import find_guest, list_guest_entries
 from node.workflow.audit_trail.models import AuditEntry, AuditSearch
 from node.workflow.audit_trail.people import list_people_entries

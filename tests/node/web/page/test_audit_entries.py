@@ -15,8 +15,8 @@ from scenes.page.page_users import person
 from node.pipeline.trade_notes.user_action import UserActionKind
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trades import load_trade_details
+from node.workflow.action_handlers.action_messages import find_accepted
 from node.workflow.action_handlers.audit_records import build_user_action
-from node.workflow.audit_trail.action_messages import find_accepted
 from node.workflow.audit_trail.changes import compare_messages
 from node.workflow.uploads.approval import WHOLE_UPLOAD
 
