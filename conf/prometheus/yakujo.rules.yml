@@ -108,7 +108,7 @@ groups:
           description: "`yakujo status` says what is wrong and what to do."
 
       - alert: YakujoMinorAlarm
-        expr: yakujo_alarms{kind=~"routes|port|guest mail|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
+        expr: yakujo_alarms{kind=~"routes|port|guest mail|user notice|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} has an alarm: {{ $labels.kind }}"
@@ -119,7 +119,7 @@ groups:
         expr: >-
           yakujo_alarms{kind!~"unmatched|client silent|member silent|diverged|disk|expiring|certificate|calendar|undelivered",
           kind!~"internal error|contract|watchdog|own blocks|rules|isolated|publishing|mirror|quarantine|replayed|mandate|suspended",
-          kind!~"routes|port|guest mail|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
+          kind!~"routes|port|guest mail|user notice|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has an alarm: {{ $labels.kind }}"

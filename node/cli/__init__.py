@@ -35,7 +35,8 @@ Connecting a firm:
     client_sign, client                            the firm signs, and the provider activates
     identity, delegate, document, move             `firm`: its identity key, providers and agreements, and its
                                                    move to another node
-    statement_files, submit, fund_grant            write and submit a firm's signed statements and grants
+    statement_files, submit, fund_grant,           write and submit a firm's signed statements and grants
+    desk_grant
     rules, rules_tables, ssi_import                two firms' rules; a file of SSIs
     map, map_output, map_translation               draft, try and test mappings
     fix, fix_sessions, fix_learn_output, alliance  FIX sessions; files from SWIFT Alliance

@@ -1,25 +1,20 @@
 """Sign and submit an asset manager's grant that lets its staff manage funds."""
 
 from pathlib import Path
-from typing import Annotated, NoReturn
+from typing import Annotated
 
 import typer
 from pydantic import ValidationError
 
 from adapters.secret_files import read_secret
 from canonical.encoding import canonical_bytes
-from node.cli.options import IdentityFolder, NetworkFile, PassphraseFile, print_json
+from node.cli.options import IdentityFolder, NetworkFile, PassphraseFile
 from node.cli.prose import print_prose
 from node.consortium.setup.cards import SetupError
-from node.consortium.setup.settings import NodeSettings
-from node.core.base.exit_codes import FOUND
 from node.core.keys.identity import load_identity
-from node.operations.governance.act_submission import ActOutcome, submit_entries
-from node.operations.governance.fund_grants import build_grant_entry
 from node.operations.governance.signing_base import load_signing_base
 from node.pipeline.funds.records import FundGrant
 from node.pipeline.funds.shared_lists import sign_grant
-from node.reporting.inspection.store_reader import open_reader
 
 _BYTES_MAX = 1024
 
@@ -46,7 +41,9 @@ def fund_management(
     if output.exists():
         raise SetupError(f"{output} exists and is not overwritten: name another file with --output")
     output.write_bytes(canonical_bytes(grant) + b"\n")
-    print_prose(f"{output}: {_describe(grant)}. Give it to one of its providers, for `yakujo firm submit`.")
+    print_prose(
+        f"{output}: {describe_grant(grant)}. Give it to one of its providers, for `yakujo firm submit`."
+    )
 
 
 def read_grant_file(path: Path) -> FundGrant | None:
@@ -58,20 +55,6 @@ def read_grant_file(path: Path) -> FundGrant | None:
             return None
 
 
-def submit_grant(
-    settings: NodeSettings, grant: FundGrant, wait_seconds: float, *, dry_run: bool, as_json: bool
-) -> NoReturn:
-    """Put a grant on the ledger, print the result and exit."""
-    with open_reader(settings) as view:
-        entry = build_grant_entry(view, grant)
-    has_landed = not dry_run and submit_entries(settings, [entry], wait_seconds)
-    if as_json:
-        print_json(ActOutcome(act=_describe(grant), in_effect=has_landed))
-    else:
-        state = "not submitted" if dry_run else "in the outbox, not on the ledger yet"
-        print_prose(f"{_describe(grant)}: {'in force' if has_landed else state}")
-    raise typer.Exit(0 if has_landed or dry_run or not wait_seconds else FOUND)
-
-
-def _describe(grant: FundGrant) -> str:
+def describe_grant(grant: FundGrant) -> str:
+    """Say what a grant allows."""
     return f"the staff of {grant.institution} may {'' if grant.allows else 'no longer '}manage its funds"

@@ -46,6 +46,7 @@ class UserListEntry(OutputModel):
     """One user in `yakujo user list`. is_known: the running node has loaded the user.
 
     is_removed: the user has a file, but the firm or `yakujo user remove` has ended the sign-in.
+    desk: for a desk user, the roles that each firm has granted, by its LEI.
     """
 
     name: str
@@ -55,6 +56,7 @@ class UserListEntry(OutputModel):
     has_password: bool
     is_known: bool
     is_removed: bool = False
+    desk: dict[str, tuple[PageRole, ...]] | None = None
 
 
 def trial(
@@ -100,6 +102,12 @@ def add(
             "bank.",
         ),
     ] = None,
+    desk: Annotated[
+        bool,
+        typer.Option(
+            "--desk", help="Instead of --institution: one of your own staff, to whom firms can grant roles."
+        ),
+    ] = False,
     role: Annotated[
         list[PageRole] | None,
         typer.Option(
@@ -121,7 +129,7 @@ def add(
     if file.exists():
         raise SettingsError(f"{file} exists and is not overwritten: edit it")
     _check_unused(name, folder)
-    given = {"institution": institution, "client": client, "roles": [str(one) for one in role or ()]}
+    given = {"institution": institution, "client": client, "desk": desk, "roles": [*map(str, role or ())]}
     tree = {"full_name": full_name, **{key: value for key, value in given.items() if value}}
     make_private_folder(file.parent)
     write_toml_data(file, tree)
@@ -187,6 +195,8 @@ def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
         remark = "removed" if one.is_removed else "" if one.is_known else "after `yakujo reload`"
         has = "yes" if one.has_password else "no"
         table.add_row(one.name, one.full_name, one.reads, ", ".join(one.roles), has, remark)
+        for lei, roles in (one.desk or {}).items():
+            table.add_row("", "", lei, ", ".join(roles))
     make_console().print(table if found else "The page has no users: add one with `yakujo user add`.")
 
 
@@ -196,11 +206,13 @@ def _list_users(settings: NodeSettings) -> Iterator[UserListEntry]:
     changed = {name: one for name, one in roster.entries.items() if one.change is not None}
     for name, one in load_user_settings(settings)[0].items():
         if name not in changed:
+            firms = {lei: tuple(sorted(user.roles)) for lei, user in roster.list_desk_firms(name).items()}
             yield UserListEntry(
                 name=name,
                 full_name=one.full_name,
-                reads=one.client or one.institution or "",
-                roles=tuple(sorted(one.roles)),
+                reads=one.client or one.institution or ("desk" if one.desk else ""),
+                roles=tuple(sorted(one.roles - {PageRole.LOOK} if one.desk else one.roles)),
+                desk=firms if one.desk else None,
                 has_password=one.password is not None,
                 is_known=name in roster.entries,
                 is_removed=name not in roster.entries and roster.is_changed_by_firm(name),

@@ -10,6 +10,7 @@ import typer
 from adapters.file_errors import describe_os_error
 from adapters.secret_files import read_secret
 from node.cli.change_review import Replace, Review, print_remark
+from node.cli.desk_grant import desk
 from node.cli.fund_grant import fund_management
 from node.cli.governance_submit import submit_all_and_exit, submit_and_exit, submit_updates_and_exit
 from node.cli.options import (
@@ -444,6 +445,7 @@ def details(
 
 
 propose.command()(fund_management)
+propose.command()(desk)
 
 
 def load_votes(

@@ -26,6 +26,7 @@ from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.service import ApiService
 from node.workflow.uploads import saved_layouts, storage
+from node.workflow.users import subscriptions
 from node.workflow.users.origins import list_origins
 from node.workflow.users.roster import SIGN_INS
 
@@ -104,6 +105,10 @@ def list_state_files(settings: NodeSettings, lei: str, logins: Sequence[str]) ->
     patterns = [f"{part}/{lei}/*" for part in (saved_layouts.FOLDER, storage.FOLDER)]
     patterns += list_blotter_patterns(lei)
     patterns += (f"{SIGN_INS}/codes/{glob.escape(one)}.json" for one in logins)
+    patterns += (
+        f"{SIGN_INS}/{subscriptions.FOLDER}/{glob.escape(one)}.json"
+        for one in (subscriptions.FIRM + lei, *logins)
+    )
     groups = {"": ReplicatedFiles(settings.data_folder, tuple(patterns))}
     for client in (one for one in settings.clients if one.institution == lei):
         if own := client.link.replicated_files(client.name, settings.data_folder / client.link.kind):

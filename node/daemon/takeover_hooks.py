@@ -16,7 +16,7 @@ from node.pipeline.publishing.outbox import remove_public_rows
 from node.pipeline.publishing.replicated_files import FileGroup
 from node.pipeline.publishing.standby_updates import PEOPLE, TOPIC, StandbyUpdates, prepare_takeover
 from node.workflow.uploads import saved_layouts, storage
-from node.workflow.users import files
+from node.workflow.users import files, subscriptions
 from node.workflow.users.roster import RECEIPTS_FILE, SIGN_INS
 
 _IN_DATA = "data"  # a group of such a name lies in the data folder, whether or not the standby has its client
@@ -69,7 +69,11 @@ def list_file_groups(settings: NodeSettings, institutions: Iterable[str]) -> Ite
         yield FileGroup(f"{_IN_DATA}/{lei}", lei, own, messages=dated)
     for lei in leis[:1]:  # operators have no institution, so any key serves
         yield FileGroup(
-            f"{_IN_DATA}/{SIGN_INS}/", lei, ReplicatedFiles(data / SIGN_INS, ("codes/*.json", RECEIPTS_FILE))
+            f"{_IN_DATA}/{SIGN_INS}/",
+            lei,
+            ReplicatedFiles(
+                data / SIGN_INS, ("codes/*.json", f"{subscriptions.FOLDER}/*.json", RECEIPTS_FILE)
+            ),
         )
         if settings.file is not None:
             yield FileGroup(PEOPLE, lei, ReplicatedFiles(settings.file.parent / files.FOLDER, ("*.toml",)))

@@ -6,12 +6,13 @@ A token is 32 random bytes, so its plain digest gives nothing away that could be
 import hashlib
 import hmac
 import secrets
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from adapters.links.http.call import HttpError, http_error
 
 PREFIX = "yakujo_"
+PERSON = "person "  # begins the name of a caller who is a person, and no client
 MOVING_SECONDS = 5  # retry delay while a client's firm moves
 _TOKEN_CHARACTERS_MAX = 256
 
@@ -38,9 +39,15 @@ def token_digest(token: str) -> str:
 
 
 class TokenAuthenticator:
-    """Identifies API clients by bearer token. Raises ValueError if two clients share a token."""
+    """Identifies API clients by bearer token. Raises ValueError if two clients share a token.
 
-    def __init__(self, accounts: Iterable[ApiAccount]) -> None:
+    find_person: returns the login of the person whose token has a digest, if any.
+    """
+
+    def __init__(
+        self, accounts: Iterable[ApiAccount], find_person: Callable[[str], str | None] = lambda _: None
+    ) -> None:
+        self._find_person = find_person
         self._known: list[tuple[str, str]] = []
         self._configured: list[str] = []
         self.change(accounts)
@@ -72,10 +79,14 @@ class TokenAuthenticator:
         found = [client for digest, client in self._known if hmac.compare_digest(digest, shown)]
         if not found and any(hmac.compare_digest(digest, shown) for digest in self._configured):
             raise _build_moving_error()
+        if not found and (login := self._find_person(shown)):
+            return PERSON + login
         return found[0] if found else None
 
     def check_served(self, client: str) -> None:
-        """Raise HttpError (503) if a client's access has been closed since it was authenticated."""
+        """Raise HttpError if the caller is no client, or its access was closed since it was authenticated."""
+        if client.startswith(PERSON):
+            raise http_error(403, "only a firm's system sends messages and gets answers: use its token")
         if all(name != client for _, name in self._known):
             raise _build_moving_error()
 

@@ -175,6 +175,7 @@ class HttpLink:
         return json_response(Taken(id=digest), 202, {"Location": f"/v1/submissions/{digest}"})
 
     async def _answers(self, call: HttpRequest) -> HttpResponse:
+        self._access.check_served(call.client)
         asked = parse_query(call, AnswersQuery)
         found = await (self._awaited(call.client, asked) if asked.wait else self._page(call.client, asked))
         return HttpResponse(

@@ -19,7 +19,7 @@ from pydantic import (
 from adapters.settings_text import HOST, pattern_validator
 from canonical.amounts import Currency
 from canonical.identifiers import Lei
-from node.consortium.setup.addresses import MailAddress
+from node.consortium.setup.addresses import MailAddress, WebAddress
 
 CLOSED = ConfigDict(frozen=True, extra="forbid")  # so that a misspelt name is an error
 Port = Annotated[int, Field(ge=1, le=65535)]
@@ -126,7 +126,9 @@ class PageSettings(BaseModel):
     hours_max: a session's idle and absolute limits. operators_see: LEIs of the institutions that let this
     SP's operators see their trade figures. approvals: four-eyes rules; none by default. support_email:
     where users ask this SP about a held instruction. guest_mail_from: the sender of mail to guests, which
-    goes through the server of [alarms.mail]; without it, guests cannot sign in.
+    goes through the server of [alarms.mail]; without it, guests cannot sign in. webhooks: the URLs at or
+    below which a firm may add a webhook for its notices; none by default. remind_minutes: how long before an
+    open item's deadline its notice comes again.
     """
 
     model_config = CLOSED
@@ -143,6 +145,8 @@ class PageSettings(BaseModel):
     approvals: tuple[ApprovalSettings, ...] = ()
     support_email: MailAddress | None = None
     guest_mail_from: MailAddress | None = None
+    webhooks: tuple[WebAddress, ...] = ()
+    remind_minutes: Annotated[int, Field(ge=15, le=1_440)] = 60
 
     @model_validator(mode="after")
     def _has_a_name(self) -> "PageSettings":

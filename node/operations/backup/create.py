@@ -266,7 +266,7 @@ def list_settings_files(settings: NodeSettings, folder: Path) -> Iterator[tuple[
         yield PurePosixPath(path.name), path
     trees = {PurePosixPath(name): folder / name for name in FOLDERS}
     trees |= {PurePosixPath("keys"): settings.keys_folder}
-    kept = ("layouts", QUARANTINE_FILE, RECORD_FILE)
+    kept = ("layouts", "sign-ins/subscriptions", QUARANTINE_FILE, RECORD_FILE)
     trees |= {PurePosixPath("data", one): settings.data_folder / one for one in kept}
     for named in _named(settings):
         if named.is_relative_to(folder):

@@ -27,5 +27,6 @@ Signing and submitting:
 Other entries:
     key_grants                       grant past days to an auditor or an institution's next service provider
     fund_grants, retention           a firm's grant to manage funds; the minimum retention of its records
+    desk_statements                  a firm's grant of roles to its provider's desk
     custodian_notes                  instructions and custodians' answers that a command records
 """

@@ -25,6 +25,7 @@ from node.operations.monitoring.deadline_alarms import check_deadlines
 from node.operations.monitoring.doubtful_deliveries import check_doubtful_deliveries
 from node.operations.monitoring.encryption_alarms import EncryptionMonitor
 from node.operations.monitoring.guest_mail_alarm import check_guest_mail
+from node.operations.monitoring.notice_alarm import check_user_notices
 from node.operations.monitoring.reject_alarms import check_client_rejects
 from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
@@ -41,6 +42,7 @@ _KINDS: Final = (
     "client reject",
     "in doubt",
     "guest mail",
+    "user notice",
 )
 
 log = structlog.get_logger(__name__)
@@ -147,6 +149,7 @@ class AlarmMonitor:
             **check_swift_reports(connection, settings.clients, epoch_microseconds()),
             **check_client_rejects(connection, settings.clients, epoch_microseconds()),
             **check_guest_mail(settings.data_folder),
+            **(check_user_notices(settings.data_folder) if settings.page else {}),
             **check_doubtful_deliveries(connection),
         }
         sync_alarms(connection, "calendar/", check_calendars(self._handlers.network_state.now, now.date()))

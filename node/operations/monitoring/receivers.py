@@ -80,7 +80,14 @@ def build_recipient_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, 
 
 
 async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
-    """POST a notice. Redirects are not followed, and the URL, possibly a secret, is never reported."""
+    return await post_json(webhook, notice.model_dump_json(), "[alarms.webhook] in node.toml")
+
+
+async def post_json(webhook: WebhookSettings, body: str, setting: str) -> str:
+    """POST a notice. Redirects are not followed, and the URL, possibly a secret, is never reported.
+
+    setting: names where the URL is set. Raises NoticeDeliveryError.
+    """
     headers = {"Content-Type": "application/json"}
     if webhook.token_file is not None:
         headers["Authorization"] = f"Bearer {_secret(webhook.token_file)}"
@@ -88,20 +95,16 @@ async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
     try:
         async with (
             aiohttp.ClientSession(timeout=within) as session,
-            session.post(
-                webhook.url, data=notice.model_dump_json(), headers=headers, allow_redirects=False
-            ) as answer,
+            session.post(webhook.url, data=body, headers=headers, allow_redirects=False) as answer,
         ):
             response_body = await answer.content.read(ANSWER_CHARACTERS_MAX)
     except TimeoutError as error:
         raise NoticeDeliveryError(
-            f"no answer within {ANSWER_SECONDS:.0f} seconds: check [alarms.webhook] in node.toml"
+            f"no answer within {ANSWER_SECONDS:.0f} seconds: check {setting}"
         ) from error
     except (aiohttp.ClientError, OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
-        raise NoticeDeliveryError(
-            f"the webhook cannot be reached: {reason}. Check [alarms.webhook] in node.toml"
-        ) from error
+        raise NoticeDeliveryError(f"the webhook cannot be reached: {reason}. Check {setting}") from error
     summary = _line(f"{answer.status} {answer.reason or ''} {response_body.decode(errors='replace')}")
     if not answer.ok or answer.status >= 300:  # noqa: PLR2004 - a redirection
         raise NoticeDeliveryError(f"the webhook answered: {summary}")

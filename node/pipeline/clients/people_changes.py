@@ -2,6 +2,7 @@
 
 A change needs two administrators. An API token counts as none, since either of them may hold it. The node
 refuses a step by the user whom a change is about. The replay does not, because earlier releases took those.
+The end of a desk user's access needs no approval.
 """
 
 from collections.abc import Iterable
@@ -9,8 +10,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from node.core.base.identity import is_same_person
+from node.core.base.identity import build_desk_login, is_same_person
 from node.pipeline.clients.people_records import (
+    DESK_ACTIONS,
     AcceptedInvitation,
     PeopleAction,
     PeopleDecision,
@@ -23,6 +25,7 @@ from node.pipeline.clients.permissions import PageRole
 APPROVALS: Final = 2
 PROPOSAL_MICROSECONDS: Final = 7 * 86_400 * 1_000_000
 FIRM_ROLES: Final = (PageRole.LOOK, PageRole.ACT, PageRole.APPROVE, PageRole.ADMINISTER)
+DESK_ROLES: Final = FIRM_ROLES[:-1]  # an administrator could grant further access
 INVITING: Final = (PeopleAction.ADD, PeopleAction.RESET)
 
 
@@ -71,10 +74,12 @@ def list_removals(changes: Iterable[PeopleChange]) -> dict[str, list[Removal]]:
     removals = dict[str, list[Removal]]()
     for change in (one for one in changes if one.state is ChangeState.DONE):
         proposal, last = change.proposal, (change.proposal.by, *change.approvals)[-1]
-        if proposal.action is PeopleAction.REMOVE:
-            removals.setdefault(change.institution, []).append(Removal(proposal.name, last))
-        elif proposal.action is PeopleAction.ADD:
-            for removal in (one for one in removals.get(change.institution, ()) if one.name == proposal.name):
+        is_desk = proposal.action in DESK_ACTIONS
+        name = build_desk_login(proposal.name, change.institution) if is_desk else proposal.name
+        if proposal.action in (PeopleAction.REMOVE, PeopleAction.REVOKE):
+            removals.setdefault(change.institution, []).append(Removal(name, last))
+        elif proposal.action in (PeopleAction.ADD, PeopleAction.GRANT):
+            for removal in (one for one in removals.get(change.institution, ()) if one.name == name):
                 removal.added_again = removal.added_again or last.at
     return removals
 
@@ -117,13 +122,19 @@ def _apply_step(change: PeopleChange, step: PeopleDecision | AcceptedInvitation)
 
 
 def _is_complete(change: PeopleChange) -> bool:
-    is_by_operator = (change.proposal.channel, change.proposal.action) == ("operator", PeopleAction.REMOVE)
-    return is_by_operator or len(change.approvals) >= APPROVALS
+    channel, action = change.proposal.channel, change.proposal.action
+    needs_no_approval = action is PeopleAction.REVOKE or (channel, action) in (
+        ("operator", PeopleAction.REMOVE),
+        ("signature", PeopleAction.GRANT),
+    )
+    return needs_no_approval or len(change.approvals) >= APPROVALS
 
 
 def _is_overtaken(pending: PeopleChange, done: PeopleChange) -> bool:
     """Return whether a change that has taken effect ends a pending one."""
     proposal = done.proposal
+    if proposal.action in DESK_ACTIONS and pending.institution != done.institution:
+        return False  # each firm decides about a desk user by itself
     stays_trusted = proposal.action is PeopleAction.ROLES and PageRole.ADMINISTER in proposal.roles
     has_approved = any(one.person == proposal.name for one in pending.approvals)
     return pending.proposal.name == proposal.name or (has_approved and not stays_trusted)

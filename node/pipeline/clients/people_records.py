@@ -27,12 +27,20 @@ log = structlog.get_logger(__name__)
 
 
 class PeopleAction(Term):
-    """A change to a user. A reset ends password and second factor, and invites the user again."""
+    """A change to a user. A reset ends password and second factor, and invites the user again.
+
+    A grant gives roles to a user of the provider's desk, in place of earlier ones. A revocation ends them.
+    """
 
     ADD = "add"
     ROLES = "roles"
     RESET = "reset"
     REMOVE = "remove"
+    GRANT = "grant"
+    REVOKE = "revoke"
+
+
+DESK_ACTIONS: Final = (PeopleAction.GRANT, PeopleAction.REVOKE)
 
 
 class PeopleStep(Canonical):
@@ -47,13 +55,14 @@ class PeopleStep(Canonical):
 class PeopleProposal(Canonical):
     """A proposed change to the user `name`. roles_before, roles: as the proposer saw and wanted them.
 
-    channel: a proposal on the page is also the first approval; the operator's removal needs none.
+    channel: a proposal on the page is also the first approval; the operator's removal needs none, nor does
+    a grant that the firm has signed with its identity key.
     file_password: the digest of the password in the user's file, which a reset ends.
     """
 
     kind: Literal["proposal"] = "proposal"
     by: PeopleStep
-    channel: Literal["page", "api", "operator"]
+    channel: Literal["page", "api", "operator", "signature"]
     action: PeopleAction
     name: str
     full_name: str

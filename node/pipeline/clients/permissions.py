@@ -2,7 +2,7 @@
 
 An institution's own clients and staff read everything. A third party, such as a trust bank, and its staff
 read what its settings allow. The provider's operators manage the node, which gives them no access to an
-institution's data.
+institution's data. Neither has its desk, except at the firms that have granted it roles.
 """
 
 from collections.abc import Set as AbstractSet
@@ -30,6 +30,7 @@ class Permission(Enum):
     NODE = auto()  # status of the node, its clients and links, without trade figures
     CASH = auto()  # its funds' cash flows; for a third party, only those of agreed trades
     ADMINISTER = auto()  # propose and approve changes to the institution's users
+    DESK = auto()  # act for the firms that have granted roles, and see their queues together
 
 
 _READING = frozenset({Permission.OWN, Permission.TRADES, Permission.INSTITUTION, Permission.CASH})
@@ -51,13 +52,14 @@ class StaffMember:
     """A user of the web page, with at least one role. client: whose permissions the user shares, if any.
 
     institution: the employer's LEI; empty for the provider's operators. shown: LEIs of the institutions whose
-    figures operators may see.
+    figures operators may see. is_desk: one of the provider's staff, to whom firms can grant roles.
     """
 
     roles: AbstractSet[PageRole]
     institution: str = ""
     client: Client | None = None
     shown: AbstractSet[str] = frozenset()
+    is_desk: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +101,7 @@ def get_access_rights(reader: Client | StaffMember) -> AccessRights:
 def _of_staff(person: StaffMember) -> AccessRights:
     """Return the rights of a user's institution or client, limited by the user's roles."""
     whole = _of_client(person.client) if person.client else AccessRights("", person.institution, _READING)
-    allowed = set[Permission]()
+    allowed = {Permission.DESK} if person.is_desk else set[Permission]()
     if whole.institution and person.roles - {PageRole.OPERATE}:
         allowed |= whole.allowed
         speaks = person.client is None or person.client.sends_trades

@@ -10,6 +10,7 @@ from typing import Final
 
 from adapters.clock import epoch_microseconds
 from node.consortium.network_state.state import NetworkState
+from node.core.base.identity import CLIENT_LOGIN, FOR_GUEST, is_desk_login
 from node.core.store.store import fetch_all
 from node.pipeline.clients.people_changes import PeopleChange, Removal, list_people_changes, list_removals
 from node.pipeline.clients.people_records import (
@@ -135,8 +136,10 @@ def queue_ending(
 
 def _find_removal(removals: Iterable[Removal], person: str, at: int) -> ProposalOutcome | None:
     """Return the end of a user's step, if a removal ends it."""
+    # A step for a guest, or by a desk user's token, is that user's own.
+    login = (person.removeprefix(CLIENT_LOGIN) if is_desk_login(person) else person).partition(FOR_GUEST)[0]
     for one in removals:
-        if one.name == person and (one.added_again is None or at < one.added_again):
+        if one.name == login and (one.added_again is None or at < one.added_again):
             return ProposalOutcome(
                 ProposalEnd.AUTHOR_REMOVED, one.by.person, one.by.full_name, epoch_microseconds()
             )

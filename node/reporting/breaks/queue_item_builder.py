@@ -81,6 +81,7 @@ class QueueItemBuilder:
         amount = gross_amount(trade)
         found = {
             "key": trade.id,
+            "firm": self.institution,
             "group": cause.value,
             "reference": next(iter((*own, *theirs)), trade.id),
             "day": trade.trade_date,
@@ -124,7 +125,7 @@ class QueueItemBuilder:
         clock = self._clock(None, arose.date(), None)
         day = clock.at(arose).date()
         deadline = fields.pop("deadline", clock.moment(day, END_OF_DAY)).astimezone(UTC)
-        found: dict[str, Any] = {"group": cause.value, "day": day} | fields
+        found: dict[str, Any] = {"firm": self.institution, "group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
 
     def name_security(self, isin: str) -> Words:

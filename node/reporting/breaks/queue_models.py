@@ -257,6 +257,7 @@ class QueueItem(OutputModel):
     difference: str | None = None
     revised_funds: tuple[RevisedFund, ...] | None = None
     revised_date: date | None = None
+    firm: SkipJsonSchema[str] = Field(default="", exclude=True)  # the LEI of the firm whose queue it is in
     to_affirm: SkipJsonSchema[bool] = Field(default=False, exclude=True)  # the page calls it so, not unsent
     # The trade of a proposal that was entered for a guest, with the guest as its counterparty.
     guest_trade: SkipJsonSchema[QueuedTrade | None] = Field(default=None, exclude=True)

@@ -19,6 +19,7 @@ The work queue, which the page and commands share:
     work_queue, queue_sources                    assemble it from the table of its sources
     queue_approvals, queue_rules, queue_uploads  items for approvals, rule changes and unsent uploads
     queue_notes                                  the items' reminders and assignees
+    desk                                         join several firms' queues and searches; assign items
     cure_offers, data_offers                     offer each cause's cure once
 
 A firm's data and reports:

@@ -1,18 +1,17 @@
 """API endpoints that list and take actions on a trade: the same actions as on the page."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from typing import Annotated, Any, Final
 
 from pydantic import Field
 
 from adapters.links.http.call import HttpResponse, http_error, json_response
+from adapters.messages import TEXTS
 from canonical.problems import Problem, Rule, shortened
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
-from node.core.base.identity import CLIENT_LOGIN
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
+from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.decisions import DECISIONS
 from node.pipeline.trade_view.sides import list_cancelled_funds
@@ -38,7 +37,6 @@ from node.workflow.trade_actions.offers import PartyTradeState, TradeAction
 from node.workflow.trade_actions.party_state import load_party_state
 from node.workflow.trade_actions.preview import list_changes
 from node.workflow.trade_actions.rule_breaches import find_rule_breaches
-from node.workflow.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
@@ -170,7 +168,7 @@ class ActTaken(OutputModel):
 @operation(PATH)
 async def get_acts(call: ApiCall, query: ActsQuery) -> TradeActs:
     """The actions available on a trade now, such as accept, consent, correct, cancel, reject or pair."""
-    name, own = call.request.names["name"], with_right_to_act(call.rights)
+    name, own = call.request.names["name"], call.person.rights
     found = await call.ask_named(lambda view: _acts_of(view, own, name))
     if not query.preview:
         return found
@@ -189,7 +187,7 @@ async def get_acts(call: ApiCall, query: ActsQuery) -> TradeActs:
 @operation(PATH, responses={202: ActTaken, 200: ActTaken}, errors=(404, 409))
 async def act(call: ApiCall, body: ActWanted) -> HttpResponse:
     """Take an action on a trade. It is rejected if the trade has changed since you fetched its actions."""
-    name, own = call.request.names["name"], with_right_to_act(call.rights)
+    name, own = call.request.names["name"], call.person.rights
     if bool(body.act) is (body.seen is not None):
         raise http_error(400, "send either `act`, or `seen` with `figures`")
     if body.reason and not body.act:
@@ -217,14 +215,8 @@ async def preview_request(call: ApiCall, handler: str, what: Mapping[str, object
 
 
 async def _ask(call: ApiCall, handler: str, what: Mapping[str, object]) -> ActionResponse:
-    desk, rights = call.backend.desk, call.rights
-    person = User(
-        name=f"{CLIENT_LOGIN}{rights.client}",
-        full_name=rights.client,
-        rights=with_right_to_act(rights),
-        roles=frozenset({PageRole.ACT}),
-    )
-    return await desk.handle_as(person, handler, what) if desk else ActionResponse(ActionStatus.LATER)
+    desk = call.backend.desk
+    return await desk.handle_as(call.person, handler, what) if desk else ActionResponse(ActionStatus.LATER)
 
 
 async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> ActionResponse:
@@ -239,6 +231,8 @@ async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> A
             "nothing was sent: your firm's earlier messages are still being read, and may change this trade"
         )
         raise http_error(503, f"{text}: try again shortly", headers={"Retry-After": "5"})
+    if answer.status is ActionStatus.BOTH_SIDES:
+        raise http_error(403, TEXTS["en"]["acted_both_sides"])
     if answer.status is ActionStatus.BAD_REASON:
         raise http_error(
             400, "nothing was sent: a dispute needs a `reason`, and only a withdrawal may have one too"
@@ -247,11 +241,6 @@ async def dispatch(call: ApiCall, handler: str, what: Mapping[str, object]) -> A
         text = "nothing was sent: a colleague has to approve this, and it is too large for a proposal"
         raise http_error(409, f"{text}: send the correction as a message")
     return answer
-
-
-def with_right_to_act(rights: AccessRights) -> AccessRights:
-    """Add the right to act, which every client that sends an institution's messages has."""
-    return replace(rights, allowed=frozenset({*rights.allowed, Permission.ACT}))
 
 
 def find_trade(view: StoreReader, rights: AccessRights, name: str) -> str | None:

@@ -9,11 +9,11 @@ from adapters.messages import TEXTS
 from canonical.amounts import plain
 from node.consortium.setup.page_settings import Act
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.models import ActionPreview
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.api.actions import ChangedFigure, Reason, Text, dispatch, with_right_to_act
+from node.web.api.actions import ChangedFigure, Reason, Text, dispatch
 from node.web.api.operation import ApiCall, operation
+from node.workflow.action_handlers.both_sides import review_for
 from node.workflow.action_handlers.protocol import PREVIEWED, ActionStatus, request_action
 from node.workflow.trade_actions.bulk import (
     TRADES_MAX,
@@ -21,11 +21,11 @@ from node.workflow.trade_actions.bulk import (
     ExcludedTrade,
     Exclusion,
     IncludedTrade,
-    review_trades,
     total_by_currency,
 )
 from node.workflow.trade_actions.preview import list_amounts, list_changes
 from node.workflow.trade_actions.rule_breaches import find_rule_breaches
+from node.workflow.users.user import User
 
 
 class BulkReviewWanted(OutputModel):
@@ -98,7 +98,7 @@ class BulkActsTaken(OutputModel):
 @operation("/v1/acts/review")
 async def review_acts(call: ApiCall, body: BulkReviewWanted) -> BulkReview:
     """Preview one action on many trades, with the reason for each excluded trade. Nothing is sent."""
-    review = await call.ask_named(lambda view: _build_review(view, with_right_to_act(call.rights), body))
+    review = await call.ask_named(lambda view: _build_review(view, call.person, body))
     requests = {one.trade: request_action(one.trade, one.name, one.act) for one in review.included}
     previews = (await dispatch(call, "preview", requests)).more if body.preview else None
     return BulkReview.model_validate(dict(review) | {"previews": previews})
@@ -119,8 +119,8 @@ async def act_on_many(call: ApiCall, body: BulkActsWanted) -> BulkActsTaken:
     return BulkActsTaken.model_validate({**answer.more, "changed": changed + answer.more["changed"]})
 
 
-def _build_review(view: StoreReader, rights: AccessRights, wanted: BulkReviewWanted) -> BulkReview:
-    every = list(review_trades(view, rights, wanted.action, wanted.trades))
+def _build_review(view: StoreReader, person: User, wanted: BulkReviewWanted) -> BulkReview:
+    every = list(review_for(view, person, wanted.action, wanted.trades))
     included = [
         (one, list_amounts(one.standing, one.offer)) for one in every if isinstance(one, IncludedTrade)
     ]

@@ -47,6 +47,8 @@ _PARAMETERS = {
     "cause": "Items with this cause only, or those of this `group`.",
     "day": "Items of this trade date only.",
     "waiting": "Also list, as `waiting`, the trades that wait for the counterparty or a custodian.",
+    "firm": "Items of this firm only, by its LEI.",
+    "words": "References, securities, funds, counterparties, dates or amounts, as in the page's search.",
     "offset": "How many items to skip.",
     "person": "Actions by or approved by this person only: a part of a name or login.",
     "trade": "Actions on this trade only: its id, or any reference.",
@@ -56,6 +58,7 @@ _PARAMETERS = {
 _REJECTIONS = {
     400: "some parameters are wrong: correct them",
     401: "the token is missing or unknown: send the header `Authorization: Bearer` with your token",
+    403: "this firm has not granted you access, or has ended it: ask the firm",
     404: "nothing was found with this name: check it",
     408: "the body did not arrive within 30 s: send the request again",
     409: "the request conflicts with the current state: change the request",
@@ -138,7 +141,7 @@ def _operation(operation: ApiOperation) -> dict[str, Any]:
         replies["200"] = _events(operation)
     if operation.is_export:
         replies["200"] = {"description": _EXPORT, "content": {"text/csv": {"schema": {"type": "string"}}}}
-    common = (400,) if operation.right is None else (400, 401, 429, 503)
+    common = (400,) if operation.right is None else (400, 401, 403, 429, 503)
     of_body = (408, 413, 415) if operation.body else ()
     for status in sorted({*operation.errors, *common, *of_body}):
         content = {PROBLEM_JSON: _content(ProblemDetails) | {"example": _rejection(status)}}

@@ -150,6 +150,7 @@ def show_to_sponsor(guest: Guest, item: QueueItem) -> QueueItem:
         "guest_trade": item.trade.model_copy(update=party) if item.trade and item.proposal else None,
         "rejected": item.rejected and item.rejected.model_copy(update=party),
         "key": key,
+        "firm": guest.sponsor,
         "group": key,
         "title": words("guests_item", name=guest.name, title=item.title),
         "link": item.link if item.cause is QueueCause.WAITING else link,

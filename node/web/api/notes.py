@@ -70,8 +70,10 @@ async def write_note(call: ApiCall, body: WrittenNote) -> TradeNotes:
     if ambiguous := await call.ask(lambda view: explain_ambiguous_id(view, call.name, rights.institution)):
         raise http_error(409, ambiguous)
     thread = await call.ask(lambda view: _find_thread(view, rights, call.name))
-    who = f"{rights.client} {key}" if key else rights.client
-    note = NoteRequest(thread.trade, body.saying, body.text, None, body.person, who, is_named=bool(key))
+    user = call.desk_user  # signs with their own name
+    caller, author = (user.name, user.full_name) if user else (rights.client, body.person)
+    who = f"{caller} {key}" if key else caller
+    note = NoteRequest(thread.trade, body.saying, body.text, None, author, who, is_named=bool(key))
     if await call.backend.submit_note(rights.institution, note) is not ActionStatus.DONE:
         raise http_error(
             409,

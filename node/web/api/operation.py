@@ -1,12 +1,13 @@
 """The declaration of an API operation, from which its route and its OpenAPI description are both built."""
 
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, Final, Literal, TypeVar, get_type_hints
 
 from pydantic import BaseModel
 
+from adapters.links.http.access import PERSON
 from adapters.links.http.call import (
     HttpRequest,
     HttpResponse,
@@ -16,7 +17,8 @@ from adapters.links.http.call import (
     parse_query,
 )
 from canonical.base import Model
-from node.pipeline.clients.permissions import AccessRights, Permission
+from node.core.base.identity import CLIENT_LOGIN
+from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
 from node.reporting.inspection.heartbeat import CatchUpProgress
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.events import EventEndpoint
@@ -26,7 +28,11 @@ from node.web.api.rules import RulesLookup
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.notes import NoteRequest
 from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.roster import get_roster
+from node.workflow.users.user import User
 
+FIRM_PATH: Final = "/firms/{firm}"
+"""Below this path, in the API and on the page, a desk user acts for a firm."""
 NAME_CHARACTERS_MAX: Final = 128
 Found = TypeVar("Found")
 OperationHandler = Callable[..., Awaitable[BaseModel | HttpResponse]]
@@ -75,8 +81,8 @@ class ApiOperation:
         """Check the client's rights, parse the request and run the handler. Raises HttpError."""
         assert self.handler is not None
         call = ApiCall(backend, request)
-        if self.right is not None and self.right not in call.rights.allowed:
-            raise http_error(404, "a third party can only read trades: ask the firm for other data")
+        if self.right is not None:
+            call.require(self.right, changes=self.body is not None)
         arguments: list[BaseModel] = [parse_query(request, self.query)] if self.query else []
         if self.body is not None:
             assert issubclass(self.body, BaseModel), "only the HTTP link reads canonical messages"
@@ -128,10 +134,46 @@ class ApiCall:
 
     @cached_property
     def rights(self) -> AccessRights:
-        """The client's rights when the request arrived; 401 if the client was removed."""
+        """The caller's rights when the request arrived; 401 if the client was removed."""
+        if self.desk_user is not None:
+            return self.desk_user.rights
+        if "firm" in self.request.names:
+            raise http_error(404, "only a desk user's token names a firm: leave out /firms/LEI")
         if (rights := self.backend.rights().get(self.request.client)) is None:
             raise http_error(401, "this client has been removed: contact your provider")
         return rights
+
+    @cached_property
+    def desk_user(self) -> User | None:
+        """The desk user whose token it is, as the path's firm has granted; None for a client."""
+        if not self.request.client.startswith(PERSON):
+            return None
+        roster, login = get_roster(self.backend.queries.settings.data_folder), self.request.client
+        login, firm = login.removeprefix(PERSON), self.request.names.get("firm")
+        person = roster.find_user(login) if firm is None else roster.list_desk_firms(login).get(firm)
+        if person is None:
+            raise http_error(403, "this firm has not granted you access, or has ended it: ask the firm")
+        return person
+
+    @property
+    def person(self) -> User:
+        """The caller as the user of an action. Every client that sends a firm's messages may act."""
+        if (user := self.desk_user) is not None:
+            return user.model_copy(update={"name": f"{CLIENT_LOGIN}{user.name}"})
+        rights = replace(self.rights, allowed=frozenset({*self.rights.allowed, Permission.ACT}))
+        name = f"{CLIENT_LOGIN}{rights.client}"
+        return User(name=name, full_name=rights.client, rights=rights, roles=frozenset({PageRole.ACT}))
+
+    def require(self, right: Permission, *, changes: bool) -> None:
+        """Raise HttpError if the caller lacks a right. changes: the caller must also be allowed to act."""
+        if right not in self.rights.allowed:
+            if self.desk_user is not None:
+                raise http_error(403, "a desk user reads and acts for one firm: put /firms/LEI before /v1")
+            if right is Permission.DESK:
+                raise http_error(404, "this is for a desk user's token: use /v1/queue and /v1/trades")
+            raise http_error(404, "a third party can only read trades: ask the firm for other data")
+        if changes and not self.person.may(Permission.ACT):
+            raise http_error(403, "this firm has not granted you the role `act`: ask the firm")
 
     async def ask_named(self, query: Callable[[StoreReader], Found]) -> Found:
         """Run a query, and put the real firms in place of the pseudonyms of the client's guests."""

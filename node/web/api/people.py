@@ -38,6 +38,14 @@ class ListedPerson(OutputModel):
     managed: bool
 
 
+class ListedDeskUser(OutputModel):
+    """One of your provider's staff who may work for you. name: the login."""
+
+    name: str
+    full_name: str
+    roles: tuple[PageRole, ...]
+
+
 class PendingPersonChange(OutputModel):
     """A change to the user `name` that awaits approval. approved_by: the administrators so far, of two."""
 
@@ -53,9 +61,13 @@ class PendingPersonChange(OutputModel):
 
 
 class FirmPeople(OutputModel):
-    """Your users of this service provider's page, and the changes that await approval."""
+    """Your users of this service provider's page, and the changes that await approval.
+
+    desk: the provider's staff to whom you have granted roles.
+    """
 
     people: tuple[ListedPerson, ...]
+    desk: tuple[ListedDeskUser, ...] = ()
     pending: tuple[PendingPersonChange, ...]
 
 
@@ -69,7 +81,7 @@ async def list_people(call: ApiCall, _query: NoParameters) -> FirmPeople:
 
 @operation(PATH, 202, bytes_max=BYTES_MAX, errors=(404, 409))
 async def propose_person(call: ApiCall, body: PersonWanted) -> FirmPeople:
-    """Propose to add, change, reset or remove a user. Two administrators approve it on the page."""
+    """Propose a change to a user, for two administrators to approve; or end a desk user's access at once."""
     response = await dispatch(call, "propose people", body.model_dump(mode="json"))
     if cause := response.more.get("cause"):
         raise http_error(409, words(cause).en)
@@ -85,6 +97,10 @@ def load_people(roster: Roster, lei: str) -> FirmPeople:
     now = epoch_microseconds()
     return FirmPeople(
         people=tuple(_describe_person(one, lei, now) for one in roster.list_staff(lei)),
+        desk=tuple(
+            ListedDeskUser(name=one.name, full_name=one.full_name, roles=one.roles)
+            for one in roster.list_grants(lei)
+        ),
         pending=tuple(_describe_change(one) for one in roster.list_changes(lei) if one.is_open(now)),
     )
 

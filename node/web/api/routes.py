@@ -17,7 +17,7 @@ from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection import securities
 from node.reporting.stats.report import FiguresReport
 from node.reporting.stats.touch_figures import TouchReport
-from node.web.api import actions, bulk_actions, exports, funds, guests, notes, people, ssis
+from node.web.api import actions, bulk_actions, desk, exports, funds, guests, notes, people, ssis
 from node.web.api.audit import AuditQuery, load_audit
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
 from node.web.api.operation import ApiCall, ApiOperation, operation, or_404
@@ -198,6 +198,9 @@ OPERATIONS = (
     guests.propose_guests,
     get_today,
     get_queue,
+    desk.assign_items,
+    desk.get_desk_queue,
+    desk.search_desk_trades,
     ssis.list_ssis,
     ssis.propose_ssis,
     people.list_people,

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache, partial
 from typing import Final
 
@@ -23,20 +24,21 @@ from node.core.store.internal_errors import report_request_error
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import MessageParser
-from node.pipeline.clients.permissions import AccessRights, get_access_rights
+from node.pipeline.clients.permissions import AccessRights, Permission, get_access_rights
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.heartbeat import CatchUpProgress
 from node.reporting.inspection.store_reader import KnownRules
 from node.web.api.document import openapi_bytes
 from node.web.api.events import EventEndpoint
 from node.web.api.mailbox import NodeMailbox
-from node.web.api.operation import ApiBackend, Exporter, NoteSubmitter
+from node.web.api.operation import FIRM_PATH, ApiBackend, Exporter, NoteSubmitter
 from node.web.api.query_runner import QueryRunner
 from node.web.api.reference_page import HEADERS, HTML, render_reference
 from node.web.api.routes import OPERATIONS
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.notes import NoteRequest
 from node.workflow.action_handlers.protocol import ActionStatus
+from node.workflow.users.roster import get_roster
 
 MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0
@@ -105,7 +107,10 @@ def build_routes(backend: ApiBackend, query_seconds: float) -> Iterator[Route]:
             handler, size = partial(one.serve, backend), one.bytes_max if one.body else 0
             seconds = OPEN_STREAM_SECONDS if one.events else 2 * query_seconds + 1  # a query may be queued
             seconds += EXPORT_SECONDS if one.is_export else 0
-            yield Route(one.method, one.path, handler, size, is_open=one.right is None, seconds_max=seconds)
+            route = Route(one.method, one.path, handler, size, is_open=one.right is None, seconds_max=seconds)
+            yield route
+            if one.right in (Permission.TRADES, Permission.INSTITUTION):
+                yield replace(route, path=FIRM_PATH + one.path)
     client = cache((shared_folder("client") / "yakujo_client.py").read_bytes)
     yield _document_route("/v1/openapi.json", openapi_bytes, JSON, {})
     yield _document_route("/v1/yakujo_client.py", client, "text/x-python; charset=utf-8", {})
@@ -147,7 +152,7 @@ def http_settings(settings: NodeSettings) -> HttpSettings | None:
     try:
         listening = ListenAddress(api.host, api.port, api.certificate_file, api.key_file)
         listening.tls()
-        access = TokenAuthenticator(_accounts(tokens))
+        access = TokenAuthenticator(_accounts(tokens), get_roster(settings.data_folder).find_token_user)
     except ValueError as error:
         raise SettingsError(f"[api]: {error}") from error
     return HttpSettings(listening, access, api.limits, BYTES_MAX)

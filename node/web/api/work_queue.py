@@ -5,6 +5,7 @@ The caller must check access: only those who may read all of the institution's t
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
+from decimal import Decimal
 from typing import Annotated, Final
 
 from pydantic import ConfigDict, Field
@@ -25,6 +26,7 @@ from node.reporting.breaks.queue_models import (
     WorkQueue,
     sort_items,
     sum_amounts,
+    total_by_currency,
 )
 from node.reporting.breaks.settlement_items import is_awaited_exception
 from node.reporting.breaks.uninstructed_money import total_uninstructed
@@ -146,12 +148,15 @@ def _take_waiting(items: dict[str, QueueItem], *, with_waiting: bool) -> list[Qu
     return [item for item in waiting if item.key not in tasks]
 
 
+def read_whole_queue(view: StoreReader, institution: str, *, with_waiting: bool = False) -> WorkQueue:
+    """Read an institution's queue once."""
+    with TradeIndex(view.settings.data_folder) as index:
+        return WorkQueueReader(institution).read(view, index, current_time(), with_waiting=with_waiting)
+
+
 def load_work_queue(view: StoreReader, rights: AccessRights, asked: WorkQueueQuery) -> WorkQueue:
     """Load a page of the work queue for the client's institution."""
-    with TradeIndex(view.settings.data_folder) as index:
-        queue = WorkQueueReader(rights.institution).read(
-            view, index, current_time(), with_waiting=asked.waiting
-        )
+    queue = read_whole_queue(view, rights.institution, with_waiting=asked.waiting)
     other = view.network_state.guests.find_pseudonym(asked.counterparty, rights.institution)
     asked = asked.model_copy(update={"counterparty": other})
     waiting = tuple(filter(asked.matches, queue.waiting))[asked.offset : asked.offset + asked.limit]
@@ -170,4 +175,22 @@ def select_page(queue: WorkQueue, items: Sequence[QueueItem], offset: int, limit
             "items": tuple(items[offset:end]),
             "next": end if end < len(items) else None,
         }
+    )
+
+
+def merge_queues(queues: Sequence[WorkQueue], at: datetime) -> WorkQueue:
+    """Join several firms' queues into one, which has no firm of its own. Each item names its firm."""
+    items = sort_items(one for queue in queues for one in queue.items)
+    return WorkQueue.model_construct(
+        institution="",
+        institution_lei="",
+        at=at,
+        count=len(items),
+        overdue=sum(one.overdue for one in queues),
+        totals=total_by_currency(
+            (code, Decimal(text)) for one in queues for code, text in one.totals.items()
+        ),
+        items=items,
+        waiting=sort_items(one for queue in queues for one in queue.waiting),
+        complete=all(one.complete for one in queues),
     )

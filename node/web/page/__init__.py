@@ -7,6 +7,7 @@ In the order of a request:
     child, server                                 the node's supervisor of the process, and the process
     site, views                                   build the routes from the declared views
     access, sign_in_view, guest_routes            guard every route; sign users in; limit guests
+    desk_routes                                   copy the routes for each firm of a desk user
     form_replies                                  act once on a double click; keep a result for Back
     multipart, day_fields                         parse forms and typed dates
     sources, change_watcher                       read the store and the index, and notice changes
@@ -25,6 +26,7 @@ Today:
     queue_columns, requested_changes              the columns Yours, Theirs and Difference
     affirm_view, approvals_view                   trades to affirm; proposals to approve
     proposals_view                                a user's own proposals, and how each has ended
+    desk_view                                     one queue and one search for all firms of a desk user
     bulk_view, item_actions_view                  act on, dismiss or assign many items
 
 One trade:
@@ -47,6 +49,10 @@ Lists and reports:
 Settings:
     funds_view, fund_form, ssi_view, people_view  funds, SSIs and users
     guests_view, guest_rows                       guests, from a form or a spreadsheet
+
+Notices to people:
+    notices_view                                  where a user or a firm chooses them
+    notice_sender, notice_digest                  when one is sent, and what it says to whom
 
 Rules and tariffs:
     rule_changes_view, rule_versions              pending changes and signed versions

@@ -17,7 +17,7 @@ from node.web.page import guest_mail
 from node.web.page.form_replies import PRESS, FormReplies
 from node.web.page.multipart import parse_text_fields
 from node.web.page.renderer import HEADERS, render_page
-from node.web.page.views import Viewer
+from node.web.page.views import FIRM_NAME, Viewer
 from node.workflow.users.origins import Origin, list_origins
 from node.workflow.users.proxy import AuthProxy
 from node.workflow.users.sessions import GUEST_COOKIE, SIGN_IN_PATH, PageSessions, Way
@@ -158,14 +158,11 @@ class PageAccess:
         return next((one for one in asked if one in LANGUAGES), LANGUAGES[0])
 
     def while_signed_in(self, reply: HttpResponse, call: HttpRequest) -> HttpResponse:
-        """Wrap a streaming response so that it stops when the session ends."""
+        """Wrap a streaming response so that it stops when the session ends, or a desk user's grant."""
         if reply.events is None:
             return reply
         is_file = reply.content_type != EVENT_STREAM
-        return replace(
-            reply,
-            events=self._stream_events(reply.events, self.session_cookie(call.headers), is_file=is_file),
-        )
+        return replace(reply, events=self._stream_events(reply.events, call, is_file=is_file))
 
     def authorize(self, call: HttpRequest, right: Permission | None) -> Viewer:
         """Return the request's user. Raises HttpError if they lack the right; None needs none."""
@@ -176,7 +173,8 @@ class PageAccess:
             raise http_error(403, _LACKS[right])
         cookie = self.session_cookie(call.headers)
         guest = self.sign_ins.roster.guests.get(person.rights.institution)
-        return Viewer(person, self.choose_language(call.headers, person), csrf_token(cookie), guest)
+        language, firm = self.choose_language(call.headers, person), call.names.get(FIRM_NAME, "")
+        return Viewer(person, language, csrf_token(cookie), guest, firm)
 
     def _is_backed(self, person: User, cookie: str, headers: Mapping[str, str], peer: str) -> bool:
         """Return whether the proxy, if there is one, still vouches for the session's user."""
@@ -186,11 +184,14 @@ class PageAccess:
         return named == person.name or (not named and self.sign_ins.sign_in_method(cookie) is not Way.PROXY)
 
     async def _stream_events(
-        self, events: AsyncGenerator[bytes, None], cookie: str, *, is_file: bool
+        self, events: AsyncGenerator[bytes, None], call: HttpRequest, *, is_file: bool
     ) -> AsyncGenerator[bytes, None]:
+        cookie, sessions = self.session_cookie(call.headers), self.sign_ins
         async with aclosing(events):
             async for one in events:
-                if self.sign_ins.find_user(cookie, is_there=False) is None:
+                if not (
+                    sessions.find_user(cookie, is_there=False) and sessions.roster.find_user(call.client)
+                ):
                     if is_file:
                         raise ConnectionAbortedError  # the browser reports an incomplete download
                     yield encode_event("signed-out", b"")
@@ -219,6 +220,7 @@ _LACKS = {
     Permission.ACT: "your role is read-only: ask your provider for the role `act`",
     Permission.APPROVE: ("your role does not let you approve: ask your provider for the role `approve`"),
     Permission.ADMINISTER: "this is for your firm's administrators, who have the role `administer`",
+    Permission.DESK: "this is for the provider's desk, whose users work for several firms",
     Permission.NODE: "this is for the provider's operators, who have the role `operate`",
 }
 

@@ -33,12 +33,12 @@ from node.web.page.previews import Previews, fetch_previews
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, PreviewRequest, Viewer, ViewResult
+from node.workflow.action_handlers.both_sides import review_for
 from node.workflow.trade_actions.bulk import (
     BulkAction,
     Exclusion,
     IncludedTrade,
     find_own_trade,
-    review_trades,
     total_by_currency,
 )
 from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
@@ -175,7 +175,7 @@ def _review(
     """Read each trade's terms together with its action: the queue's items may be older."""
     lei, securities = reader.rights.institution, SecurityNames(store.network_state)
     finder = _SimilarTradeFinder(store, index, lei, items)
-    reviewed = review_trades(store, reader.rights, BulkAction.ACCEPT, [one.key for one in items])
+    reviewed = review_for(store, reader.person, BulkAction.ACCEPT, [one.key for one in items])
     for item, one in zip(items, reviewed, strict=True):
         if one.trade is None:
             continue

@@ -42,6 +42,7 @@ from node.web.page.previews import Previews, fetch_previews
 from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, PreviewRequest, Viewer, ViewResult
+from node.workflow.action_handlers.both_sides import SideCheck, review_for
 from node.workflow.action_handlers.protocol import (
     PREVIEWED,
     ActionResponse,
@@ -57,7 +58,6 @@ from node.workflow.trade_actions.bulk import (
     ExcludedTrade,
     Exclusion,
     find_own_trade,
-    review_trades,
     total_by_currency,
 )
 from node.workflow.trade_actions.cancellations import REASON_CHARACTERS_MAX
@@ -349,7 +349,7 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
                 rows.append(found)
             else:
                 left_out.append(found)
-    for one in review_trades(store, reader.rights, BulkAction(action), asked) if action != APPROVE else ():
+    for one in review_for(store, reader.person, BulkAction(action), asked) if action != APPROVE else ():
         if isinstance(one, ExcludedTrade):
             left_out.append(LeftOutRow(one.name, label(one.trade) if one.trade else None, one.why))
         else:
@@ -381,6 +381,7 @@ def _review_proposals(
     store: StoreReader, reader: Viewer, names: Sequence[str], label: "partial[TradeLabel]"
 ) -> Iterator[BulkRow | LeftOutRow]:
     """Yield for each trade the one proposal that the user can approve, or why there is none."""
+    check = SideCheck(store, reader.person)
     for name in names:
         trade = find_own_trade(store, reader.rights, name)
         cards = list_proposal_cards(store, reader, trade=trade.id) if trade is not None else ()
@@ -392,6 +393,8 @@ def _review_proposals(
             )
         elif not cards[0].can_answer:
             yield LeftOutRow(name, label(trade), Exclusion.OWN_PROPOSAL)
+        elif check.bars_trade(trade.id):
+            yield LeftOutRow(name, label(trade), Exclusion.BOTH_SIDES)
         else:
             [card] = cards
             choice, request = f"{trade.id}.{card.id}", request_approval(card.id)

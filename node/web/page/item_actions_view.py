@@ -5,6 +5,7 @@ from typing import Final
 from urllib.parse import parse_qsl
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
+from node.core.base.identity import own_login
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.queue_models import QueueItem
 from node.web.page.access import Form, PageAccess, safe_local_path
@@ -69,9 +70,15 @@ async def _assign(
         status = (await asking.ask(reader.person.name, "assign", what)).status
         if status is ActionStatus.DONE:
             return see_other(back)
-    values = {"items": items, "gone": gone, "back": back, "path": back, "failure": status}
+    values: dict[str, object] = {"items": items, "gone": gone, "back": back, "path": back, "failure": status}
     assignees = list_assignees(sources.settings.data_folder, reader.rights.institution)
-    return framed(ViewResult("assign.html", {**values, "assignees": assignees}), call, reader)
+    values |= {
+        "assignees": assignees,
+        "login": own_login(reader.person.name),
+        "action": "/assign",
+        "firms": {},
+    }
+    return framed(ViewResult("assign.html", values), call, reader)
 
 
 async def _load_selection(

@@ -5,7 +5,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
-from node.pipeline.clients.people_changes import APPROVALS, FIRM_ROLES, is_about
+from node.pipeline.clients.people_changes import APPROVALS, DESK_ROLES, FIRM_ROLES, is_about
 from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.permissions import PageRole, Permission
 from node.web.api.people import PAGE_PATH, load_people
@@ -57,6 +57,8 @@ class PeoplePages:
             "edited": None if is_new else next(named, None),
             "typed": form if is_new else {"look": "Y"},
             "roles": FIRM_ROLES,
+            "desk_roles": DESK_ROLES,
+            "desk": [one.person for one in self._roster.entries.values() if one.person.may(Permission.DESK)],
             "rules": [one for one in (page.approvals if page else ()) if one.institution == lei],
             "has_proxy": self._guard.proxy is not None,
             "zone": ZoneInfo(self._sources.time_zone),
@@ -66,7 +68,7 @@ class PeoplePages:
 
     async def _propose(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
         what: dict[str, Any] = {name: form.get(name, "") for name in ("action", "name", "full_name")}
-        if what["action"] in (PeopleAction.ADD, PeopleAction.ROLES):
+        if what["action"] in (PeopleAction.ADD, PeopleAction.ROLES, PeopleAction.GRANT):
             what["roles"] = [role.value for role in PageRole if form.get(role)]
         return self._respond(call, reader, form, await self._ask(reader, "propose people", what))
 

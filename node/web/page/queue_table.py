@@ -8,12 +8,13 @@ from datetime import datetime
 from decimal import Decimal
 from functools import partial
 from threading import Lock
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, ClassVar, Final, Literal
 from urllib.parse import quote, urlencode
 from weakref import WeakKeyDictionary
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
+from typing_extensions import override
 
 from node.core.base.identity import is_same_person
 from node.pipeline.clients.permissions import Permission
@@ -37,6 +38,7 @@ from node.web.api.people import PEOPLE_ACTION
 from node.web.api.queue_approvals import SSI_ACTION
 from node.web.api.work_queue import WorkQueueReader, select_page
 from node.web.page.day_fields import TypedDay
+from node.web.page.desk_routes import DESK_PATH
 from node.web.page.queue_columns import (
     ColumnCells,
     RevisionTotal,
@@ -63,6 +65,7 @@ _BULK_ACTIONS: Final = {
     QueueCause.OVERDUE: "withdraw",
 }
 _OPTIONS: Final[Mapping[str, Callable[[QueueItem], Iterable[str]]]] = {
+    "firm": lambda one: [one.firm],
     "counterparty": lambda one: [trade.counterparty_lei] if (trade := one.trade or one.rejected) else [],
     "market": lambda one: [one.trade.market] if one.trade else [],
     "cause": lambda one: dict.fromkeys(
@@ -82,6 +85,8 @@ class TodayQuery(QueueFilter):
     cure: the key of an offer, for its items. sort: a column, with "-" before it for descending order.
     """
 
+    PATH: ClassVar[str] = "/"
+
     cure: str = ""
     day: TypedDay | None = None
     mine: bool = False
@@ -99,7 +104,30 @@ class TodayQuery(QueueFilter):
         """Build the screen's URL, with some parameters replaced."""
         values = {**dict(self), "mine": int(self.mine), "overdue": int(self.overdue), **changes}
         query = urlencode({name: one for name, one in values.items() if one and (name, one) != ("page", 1)})
-        return f"/?{query}" if query else "/"
+        return f"{self.PATH}?{query}" if query else self.PATH
+
+    def link_to_tab(self, tab: str) -> str:
+        """Build the URL of a tab without filters."""
+        return f"{self.PATH}?tab={tab}" if tab else self.PATH
+
+
+class DeskQuery(TodayQuery):
+    """The URL parameters of a desk user's home screen. firm: an LEI."""
+
+    PATH: ClassVar[str] = DESK_PATH
+
+    firm: str = ""
+
+    @property
+    @override
+    def is_filtered(self) -> bool:
+        """Whether any filter is set."""
+        return bool(self.firm) or super().is_filtered
+
+    @override
+    def matches(self, item: QueueItem) -> bool:
+        """Return whether an item passes all filters."""
+        return self.firm in ("", item.firm) and super().matches(item)
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,11 +209,17 @@ class QueueTable:
 
 
 async def load_queue(sources: PageData, viewer: Viewer, *, is_fresh: bool = False) -> WorkQueue:
-    """Load the whole queue of a user's institution; colleagues with the same language share one query.
+    """Load the whole queue of a user's institution. is_fresh: as in `load_firm_queue`."""
+    return await load_firm_queue(sources, viewer.rights.institution, viewer.language, is_fresh=is_fresh)
+
+
+async def load_firm_queue(
+    sources: PageData, institution: str, language: str, *, is_fresh: bool = False
+) -> WorkQueue:
+    """Load an institution's whole queue; all readers with the same language share one query.
 
     In a burst, that query leaves new trades to the next refresh. is_fresh: for a view that has none.
     """
-    institution = viewer.rights.institution
 
     def question(store: StoreReader, index: TradeIndex) -> WorkQueue:
         if is_fresh:
@@ -200,18 +234,22 @@ async def load_queue(sources: PageData, viewer: Viewer, *, is_fresh: bool = Fals
         return queue.model_copy(update={"items": items, "waiting": waiting, "totals": sum_amounts(items)})
 
     reader, requests, lock = _READERS.setdefault(sources, {}).setdefault(
-        (institution, viewer.language), (WorkQueueReader(institution), RequestedChanges(institution), Lock())
+        (institution, language), (WorkQueueReader(institution), RequestedChanges(institution), Lock())
     )
     if is_fresh:
-        return await sources.ask(question, viewer.language)
-    return await sources.query_cached(("queue", institution), question, viewer.language, with_news=True)
+        return await sources.ask(question, language)
+    return await sources.query_cached(("queue", institution), question, language, with_news=True)
 
 
 def build_table(
-    queue: WorkQueue, asked: TodayQuery, reader: Viewer, say: Translator, zone: ZoneInfo
+    queue: WorkQueue, asked: TodayQuery, readers: Sequence[Viewer], say: Translator, zone: ZoneInfo
 ) -> QueueTable:
-    """Filter the queue for a user. A page past the end, as after clearing the last one, shows the last."""
-    is_mine = partial(_is_mine, reader.person)
+    """Filter the queue for a user. A page past the end, as after clearing the last one, shows the last.
+
+    readers: the user as each firm of the queue knows them.
+    """
+    people = {one.rights.institution: one.person for one in readers}
+    is_mine = partial(_is_mine, people)
     tabs = {
         "": queue.items,
         **{name: [one for one in queue.waiting if one.waits_for == name] for name in ("them", "custodian")},
@@ -236,14 +274,14 @@ def build_table(
         whole=queue,
         shown=shown,
         rows=tuple(
-            _build_row(one, reader.person, zone, back, is_waiting=bool(asked.tab)) for one in shown.items
+            _build_row(one, people[one.firm], zone, back, is_waiting=bool(asked.tab)) for one in shown.items
         ),
         first=(page - 1) * PAGE_ITEMS + 1,
         page=page,
         mine=sum(map(is_mine, filter(asked.matches, in_view))),
         tabs={name: len(some) for name, some in tabs.items()},
         groups=Counter(map(_name_group, items)),
-        choices=_list_choices(tabs[asked.tab], choosable, asked, say),
+        choices=_list_choices(tabs[asked.tab], choosable, asked, say, readers),
         revisions=tuple(total_revisions(items, say)),
     )
 
@@ -251,13 +289,15 @@ def build_table(
 def sort_by_column(items: Sequence[QueueItem], order: str, say: Translator) -> list[QueueItem]:
     """Sort by a column, descending after "-". Empty cells come last, and ties keep the queue's order."""
     column, is_descending = order.removeprefix("-"), order.startswith("-")
-    keys = {one.key: _sort_key(one, column, say) for one in items}
+    keys = {(one.firm, one.key): _sort_key(one, column, say) for one in items}
     filled = sorted(
-        (one for one in items if keys[one.key]), key=lambda one: keys[one.key], reverse=is_descending
+        (one for one in items if keys[one.firm, one.key]),
+        key=lambda one: keys[one.firm, one.key],
+        reverse=is_descending,
     )
     if column == "value":  # amounts of different currencies are not compared
         filled.sort(key=lambda one: one.currency or "")
-    return [*filled, *(one for one in items if not keys[one.key])]
+    return [*filled, *(one for one in items if not keys[one.firm, one.key])]
 
 
 def _sort_key(item: QueueItem, column: str, say: Translator) -> tuple[Any, ...]:
@@ -291,8 +331,9 @@ def _name_group(item: QueueItem) -> str:
     return f"held by {item.file or item.message}" if item.conflict and item.message else item.group
 
 
-def _is_mine(person: User, item: QueueItem) -> bool:
+def _is_mine(people: Mapping[str, User], item: QueueItem) -> bool:
     """Return whether an item is assigned to a user, or awaits an approval that the user can give."""
+    person = people[item.firm]
     is_assigned = item.assignee_firm is None and item.assignee == person.full_name
     return is_assigned or may_approve(person, item)
 
@@ -332,7 +373,11 @@ def _link(item: QueueItem, back: str, *, can_approve: bool) -> str:
 
 
 def _list_choices(
-    every: Sequence[QueueItem], items: Sequence[QueueItem], asked: TodayQuery, say: Translator
+    every: Sequence[QueueItem],
+    items: Sequence[QueueItem],
+    asked: TodayQuery,
+    say: Translator,
+    readers: Sequence[Viewer],
 ) -> dict[str, list[tuple[str, str, int]]]:
     """List each filter's options, the most frequent first. A chosen one stays, even without items.
 
@@ -342,10 +387,11 @@ def _list_choices(
         trade.counterparty_lei: trade.counterparty for one in every if (trade := one.trade or one.rejected)
     }
     names |= {cause.value: say(f"cause_{cause}") for cause in QueueCause}
+    names |= {one.rights.institution: one.firm for one in readers if one.firm}
     names.setdefault(asked.cause, say("queue_one_group"))
-    choices = {}
-    for name, read in _OPTIONS.items():
-        others = asked.model_copy(update={name: TodayQuery.model_fields[name].default})
+    choices, fields = {}, type(asked).model_fields
+    for name, read in ((name, read) for name, read in _OPTIONS.items() if name in fields):
+        others = asked.model_copy(update={name: fields[name].default})
         counted = Counter(value for one in filter(others.matches, items) for value in read(one) if value)
         if chosen := str(getattr(asked, name) or ""):
             counted[chosen] = sum(map(asked.matches, items))

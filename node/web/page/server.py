@@ -32,6 +32,7 @@ from node.web.api.query_runner import QueryRunner
 from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.guest_mail import GuestMail
 from node.web.page.node_client import ActionClient
+from node.web.page.notice_sender import NoticeSender
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
 from node.web.page.sources import PageData
@@ -75,6 +76,7 @@ async def serve_page(
             ("page", _keep_serving(server)),
             ("changes", changes.run()),
             ("filling", sources.refresh_while_indexing()),
+            ("notices", NoticeSender(sources, sessions.roster).run()),
             *([("guest links", mail.send_links()), ("guest notices", mail.keep_notifying())] if mail else []),
         )
         await run_together(tasks)

@@ -19,6 +19,7 @@ from adapters.messages import LANGUAGES
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.tables import limits
 from node.reporting.books import book_items
+from node.web.api.operation import FIRM_PATH
 from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page import (
     actions_view,
@@ -30,6 +31,7 @@ from node.web.page import (
     compare_view,
     confirmations_view,
     correct_view,
+    desk_view,
     form_replies,
     funds_view,
     item_actions_view,
@@ -54,9 +56,11 @@ from node.web.page import (
 )
 from node.web.page.access import Form, safe_local_path
 from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.desk_routes import add_desk_access
 from node.web.page.guest_routes import GUEST_PATHS, add_guest_access
 from node.web.page.guests_view import GuestPages
 from node.web.page.node_client import OFFLINE, ActionClient
+from node.web.page.notices_view import NoticePages
 from node.web.page.people_view import PeoplePages
 from node.web.page.previews import RecentPreviews
 from node.web.page.queue_table import TodayQuery
@@ -94,6 +98,7 @@ class PageSite:
         self._sources, self._changes = sources, changes
         self._people = PeoplePages(guard, sources, asking, self.render_in_frame)
         self._guests = GuestPages(guard, sources, asking, self.render_in_frame)
+        self._notices = NoticePages(guard, sources, self.render_in_frame)
         self.views: tuple[PageView, ...] = (
             *today_view.views(sources),
             *recurring_view.views(sources),
@@ -118,6 +123,8 @@ class PageSite:
             *audit_view.views(sources),
             *self._guests.views(),
             *self._people.views(),
+            *desk_view.views(sources, guard.sign_ins.roster),
+            *self._notices.views(),
             *operator_view.views(sources),
             *touches_view.views(sources),
             PageView("/changes", None, self._follow),
@@ -146,6 +153,8 @@ class PageSite:
             *tariffs_view.routes(self._guard, self._sources, self.render_in_frame),
             *item_actions_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),
             *notes_view.routes(self._guard, self._asking, self.render_in_frame),
+            *desk_view.routes(self._guard, self._sources, self._asking, self.render_in_frame),
+            *self._notices.routes(),
             Route("GET", form_replies.PATH, self._show_reply),
             Route("GET", "/accept", self._show_similar),
             self._guard.act("/accept", Permission.ACT, self._show_similar, bulk_view.FORM_BYTES_MAX),
@@ -153,7 +162,8 @@ class PageSite:
             Route("GET", "/language/{language}", choose_language, is_open=True),
         )
         routes = tuple(replace(one, file_bytes_max=_FILE_LIMITS.get(one.path, 0)) for one in routes)
-        return tuple(add_guest_access(routes, self._guard.sign_ins.roster))
+        with_guests = add_guest_access(routes, self._guard.sign_ins.roster)
+        return tuple(add_desk_access(with_guests, self._guard, self._sources))
 
     async def _show_reply(self, call: HttpRequest) -> HttpResponse:
         """Show the page with which a form was answered."""
@@ -227,17 +237,19 @@ class PageSite:
     ) -> HttpResponse:
         """Render a view's template in the common layout, with an ETag. here: the view's path."""
         tabs, sections = self._list_tabs(reader), self._list_sections(reader)
+        path = call.path.removeprefix(FIRM_PATH.format(firm=call.names.get("firm")))
+        search = next((one.path for one in tabs if one.tab == "trades"), "")
         frame: dict[str, Any] = {
             "reader": reader,
             "tabs": tabs,
             "sections": sections,
-            "section": next((one.path for one in sections if call.path.startswith(one.path)), ""),
+            "section": next((one.path for one in sections if path.startswith(one.path)), ""),
             "path": call.path,
             "here": here,
             "previews": {},
             "market": self._sources.time_zone,
             # third parties can filter only by day and state
-            "can_search": reader.rights.copy_scope is None and any(one.path == "/trades" for one in tabs),
+            "can_search": search if reader.rights.copy_scope is None else "",
         }
         reply = render_page(
             found.template, reader.language, status=found.status, **frame | dict(found.values)

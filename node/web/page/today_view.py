@@ -72,7 +72,7 @@ async def _today(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
     institution, zone = reader.rights.institution, ZoneInfo(sources.time_zone)
     queue = await load_queue(sources, reader)
     at = queue.at.astimezone(zone).replace(second=0, microsecond=0)  # constant within a minute
-    table = build_table(queue, asked, reader, get_translator(reader.language), zone)
+    table = build_table(queue, asked, [reader], get_translator(reader.language), zone)
     read = partial(_read_notices, institution, at.date())
     notices = await sources.query_cached(("today", institution), read, reader.language, with_news=True)
     unanswered = [one for one in queue.items if awaits_answer(one)]  # the trades that /affirm lists

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from http import HTTPStatus
@@ -49,9 +49,11 @@ from node.web.page.approvals_view import (
 from node.web.page.fund_figures import FigureRow, FundComparison, build_figure_row, compare_funds
 from node.web.page.fund_table import FundTable, tabulate_funds, tabulate_pairs
 from node.web.page.notes_view import NotesPanel, build_notes_panel
+from node.web.page.proposals_view import may_propose
 from node.web.page.sources import PageData
 from node.web.page.trade_timeline import TimelineEvent, build_timeline
 from node.web.page.views import PageView, Viewer, ViewResult
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.protocol import ActionStatus, request_action, request_approval
 from node.workflow.audit_trail.guests import describe_guest_side, find_guest
 from node.workflow.trade_actions.offers import ACCEPTING
@@ -163,31 +165,36 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
 
     def question(
         store: StoreReader, index: TradeIndex
-    ) -> tuple[TradeScreen, tuple[ProposalCard, ...], UnsentProposal | None] | None:
+    ) -> tuple[TradeScreen, tuple[ProposalCard, ...], UnsentProposal | None, bool] | None:
         del index
         shown = build_trade_page(store, reader.rights, name, at)
         if shown is None:
             return None
         trade = shown.trade.trade
         waiting = list_proposal_cards(store, reader, trade=trade)
-        return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen)
+        if is_barred := may_propose(reader) and SideCheck(store, reader.person).bars_trade(trade):
+            allowed = reader.rights.allowed - {Permission.ACT}  # so that no button or form is offered
+            shown = build_trade_page(store, replace(reader.rights, allowed=allowed), name, at) or shown
+            waiting = tuple(replace(one, can_answer=False) for one in waiting)
+        return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen), is_barred
 
     response = await sources.ask(question, reader.language)
     if response is None:  # forbidden and unknown trades get the same response
         is_behind = await sources.ask(lambda store, _: is_processing(store, reader.rights))
         return ViewResult("no_trade.html", {"name": name, "is_processing": is_behind}, HTTPStatus.NOT_FOUND)
-    found, waiting, down = response
+    found, waiting, down, is_barred = response
     acted, noted, answered = (
         one if (one := call.query.get(name, "")) in set(ActionStatus) else ""
         for name in ("told", "noted", "answered")
     )
     back = read_back(call.query)
-    return show_trade_page(found, waiting, acted=acted, noted=noted, answered=answered, down=down, back=back)
+    results = {"acted": acted, "noted": noted, "answered": answered}
+    return show_trade_page(found, waiting, down=down, back=back, is_barred=is_barred, **results)
 
 
 def show_trade_page(page: TradeScreen, waiting: Sequence[ProposalCard] = (), **context: object) -> ViewResult:
     """Pair a trade's screen with its template. context: further values, such as an action's status."""
-    defaults = {"acted": "", "noted": "", "answered": "", "down": None, "back": ""}
+    defaults = {"acted": "", "noted": "", "answered": "", "down": None, "back": "", "is_barred": False}
     return ViewResult(
         "trade.html",
         {"page": page, "waiting": waiting, **defaults, **context},

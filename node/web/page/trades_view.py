@@ -95,7 +95,7 @@ async def _trades(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewR
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     if asked != call.query:  # drop empty fields, so that the URL is fit to share
         return see_other(_address(PATH, asked))
-    found = await _search(sources, reader, asked, reader.language)
+    found = await search_trades(sources, reader, asked, reader.language)
     return await _show(sources, found, asked, reader)
 
 
@@ -130,7 +130,7 @@ def _address(path: str, asked: Mapping[str, str]) -> str:
     return f"{path}?{urlencode(asked)}" if asked else path
 
 
-async def _search(
+async def search_trades(
     sources: PageData, reader: Viewer, asked: Mapping[str, str], language: str | None = None
 ) -> TradeSearchPage:
     """Run a search. The words and links of Today's counts find their trades in the firm's work queue."""
@@ -242,7 +242,7 @@ async def _export(
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     say, file = get_translator(reader.language), path.removeprefix("/")
     await wait_for_full_index(sources)
-    first = await _search(sources, reader, asked)
+    first = await search_trades(sources, reader, asked)
     if first.wrong:
         return see_other(_address(PATH, asked))
     if path == FILE:

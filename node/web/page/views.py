@@ -17,6 +17,9 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.workflow.users.guest_users import is_entered
 from node.workflow.users.user import User
 
+FIRM_NAME = "firm name"
+"""Among a request's path parameters: the name of the firm for which a desk user acts."""
+
 PreviewRequest = tuple[str, Mapping[str, Any]]
 """The name of an action handler, and the arguments that a button would send it."""
 
@@ -25,13 +28,14 @@ PreviewRequest = tuple[str, Mapping[str, Any]]
 class Viewer:
     """The user behind a page request, with the page's language and the CSRF token for its forms.
 
-    guest: the one for which the user acts, if any.
+    guest: the one for which the user acts, if any. firm: the name of the firm for which a desk user acts.
     """
 
     person: User
     language: str
     token: str = ""
     guest: Guest | None = None
+    firm: str = ""
 
     @property
     def is_sponsor(self) -> bool:

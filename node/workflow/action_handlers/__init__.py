@@ -11,6 +11,7 @@ From a request to the intake:
 
 The two-person rule, whose conditions are in node.workflow.trade_actions.approval:
     approval_gate                  sends an action, or holds it for a second person
+    both_sides                     keeps a desk user from acting for both sides of a trade
     approvals, lapses              send what is approved, unless the trade has changed since
     own_proposals                  a user's proposals of every kind, with their ends; withdraws one
 

@@ -43,6 +43,7 @@ from node.reporting.inspection.rule_proposals import RULE_SIGNATURE
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import has_unread_messages, store_files
 from node.workflow.action_handlers.audit_records import build_user_action
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.earlier_messages import list_awaited, require_read
 from node.workflow.action_handlers.lapses import is_lapse_recorded, is_on_ledger, note_lapse
 from node.workflow.action_handlers.late_answers import build_advance_answers
@@ -98,7 +99,7 @@ async def handle_approval(tools: HandlerContext, person: User, what: Mapping[str
     kind = UserActionKind.APPROVED if what["approves"] else UserActionKind.TURNED_DOWN
     if len(words) > WORDS_CHARACTERS:
         return ActionResponse(ActionStatus.CHANGED)
-    async with tools.lock(institution, LockScope.TRADES):
+    async with tools.lock(person, LockScope.TRADES):
         action = await asyncio.to_thread(_build_answer, tools, person, name, kind, words)
         if isinstance(action, ActionStatus):
             return ActionResponse(action)
@@ -180,6 +181,8 @@ def _build_answer(
             )
         found = _find_any_proposal(view, institution, name)
         if found is not None and kind is UserActionKind.APPROVED:
+            if _is_barred(SideCheck(view, person), found):
+                return ActionStatus.BOTH_SIDES
             require_read(view, tools.behind, [found.action])
         lapse = _find_lapse(view, person, found) if found is not None else None
     if found is None:
@@ -193,6 +196,12 @@ def _build_answer(
         return build_end_record(institution, name, lapse._replace(reason=words), proposed)
     about = proposed.model_dump(include={"trade", "position", "offer", "act"})
     return build_user_action(person, kind, id=build_decision_id(name), about=name, words=words, **about)
+
+
+def _is_barred(check: SideCheck, found: ActionProposal | ProposedUpload | AnswerProposal) -> bool:
+    if isinstance(found, ActionProposal):
+        return check.bars_trade(found.action.trade, found.offer.partner.trade if found.offer.partner else "")
+    return isinstance(found, ProposedUpload) and check.bars_upload(found.preview)
 
 
 def _find_lapse(

@@ -15,7 +15,7 @@ from node.reporting.breaks.assignments import ASSIGN, build_assignment_id, find_
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.available_actions import may_act
-from node.workflow.users.roster import Roster
+from node.workflow.users.roster import get_roster
 from node.workflow.users.user import User
 
 
@@ -45,13 +45,10 @@ async def handle_assignment(tools: HandlerContext, person: User, what: Mapping[s
 
 
 def list_assignees(data_folder: Path, institution: str) -> dict[str, str]:
-    """Return the full names of a firm's users at this SP who may act or approve, by sign-in name."""
-    people = sorted(
-        (one.person for one in Roster(data_folder).entries.values()), key=lambda one: one.full_name
-    )
+    """Return the full names of those who may act or approve for a firm at this SP, by sign-in name."""
+    people = get_roster(data_folder).list_colleagues(institution).items()
     return {
-        one.name: one.full_name
-        for one in people
-        if one.rights.institution == institution and one.rights.copy_scope is None
-        if one.may(Permission.ACT) or one.may(Permission.APPROVE)
+        name: one.full_name
+        for name, one in sorted(people, key=lambda pair: pair[1].full_name)
+        if one.rights.copy_scope is None and (one.may(Permission.ACT) or one.may(Permission.APPROVE))
     }

@@ -202,7 +202,7 @@ class ActionDispatcher:
         if tools is None or self.is_closed(person.rights.institution):
             return ActionResponse(ActionStatus.LATER)
         try:
-            async with tools.lock(person.rights.institution, scope) if scope else nullcontext():
+            async with tools.lock(person, scope) if scope else nullcontext():
                 if isinstance(what.get(PREVIEWED), str):
                     status, _ = await previews.check_previews(tools, person, {about: (about, what)})
                     if status is not ActionStatus.DONE:

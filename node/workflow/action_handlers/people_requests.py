@@ -18,7 +18,7 @@ import structlog
 from pydantic import ConfigDict, Field, ValidationError
 
 from adapters.clock import epoch_microseconds
-from node.core.base.identity import is_same_person
+from node.core.base.identity import is_desk_login, is_same_person
 from node.core.base.output_model import OutputModel
 from node.core.ledger.entry import DocumentEntry
 from node.pipeline.clients.people_changes import (
@@ -30,6 +30,7 @@ from node.pipeline.clients.people_changes import (
     is_about,
 )
 from node.pipeline.clients.people_records import (
+    DESK_ACTIONS,
     AcceptedInvitation,
     PeopleAction,
     PeopleContent,
@@ -39,9 +40,11 @@ from node.pipeline.clients.people_records import (
     build_people_entry,
 )
 from node.pipeline.clients.permissions import PageRole, Permission
+from node.pipeline.publishing.capabilities import DESK_GRANTS, list_lacking
 from node.pipeline.publishing.outbox import queue_public
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.available_actions import is_served_here
+from node.workflow.users.desk_grants import DeskGrant, act_for_firm
 from node.workflow.users.files import NAME, fold_name
 from node.workflow.users.invitations import digest_code, new_code
 from node.workflow.users.roster import Roster
@@ -58,7 +61,10 @@ log = structlog.get_logger(__name__)
 
 
 class PersonWanted(OutputModel):
-    """A change to one user. name: the login. full_name: only to add. roles: to add, or to change roles."""
+    """A change to one user. name: the login. full_name: only to add. roles: for add, roles and grant.
+
+    The actions grant and revoke are about a user of your provider's desk. A revocation needs no approval.
+    """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -75,7 +81,8 @@ async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str
     if not roster.is_complete and tools.settings.page is not None:
         return ActionResponse(ActionStatus.LATER)
     # The firm's own system may propose too, as its proposal counts as no approval.
-    if not (person.is_client or _is_administrator(roster, lei, person.name)):
+    is_own_system = person.is_client and not is_desk_login(person.name)
+    if not (is_own_system or _is_administrator(roster, lei, person.name)):
         return _refuse("not_administrator", ActionStatus.FORBIDDEN)
     try:
         wanted = PersonWanted.model_validate(what)
@@ -83,7 +90,18 @@ async def handle_proposal(tools: HandlerContext, person: User, what: Mapping[str
         return _refuse("malformed")
     step, code = _build_step(tools, person, invites=wanted.action in INVITING and not person.is_client)
     proposal = _build_proposal(roster, person, wanted, step)
+    # One person can end a desk user's access, and no pending change delays that.
+    if wanted.action is PeopleAction.REVOKE:
+        cause = _check_request(wanted) or _check_change(tools, roster, lei, proposal)
+        return _refuse(cause) if cause else await _publish(tools, lei, proposal, "")
+    return await _propose(tools, person, wanted, proposal, code)
 
+
+async def _propose(
+    tools: HandlerContext, person: User, wanted: PersonWanted, proposal: PeopleProposal, code: str
+) -> ActionResponse:
+    """Publish a change that awaits approval, unless it cannot be made or approved."""
+    roster, lei = Roster(tools.settings.data_folder), person.rights.institution
     pending = _list_competing_changes(roster, lei, proposal)
     if (response := _answer_if_pending(person, proposal, pending)) is not None:
         return response
@@ -195,7 +213,9 @@ def _build_step(tools: HandlerContext, person: User, *, invites: bool) -> tuple[
 
 def _build_proposal(roster: Roster, person: User, wanted: PersonWanted, step: PeopleStep) -> PeopleProposal:
     name, colleagues = fold_name(wanted.name.strip()), roster.list_staff(person.rights.institution)
-    known = next((one.person for one in colleagues if one.person.name == name), None)
+    known: User | DeskGrant | None = next((one.person for one in colleagues if one.person.name == name), None)
+    if wanted.action in DESK_ACTIONS:
+        known = _find_desk_user(roster, person.rights.institution, name, wanted.action)
     before = tuple(role for role in FIRM_ROLES if known and role in known.roles)
     roles = tuple(role for role in FIRM_ROLES if role in wanted.roles)
     return PeopleProposal(
@@ -211,9 +231,23 @@ def _build_proposal(roster: Roster, person: User, wanted: PersonWanted, step: Pe
     )
 
 
+def _find_desk_user(roster: Roster, lei: str, name: str, action: PeopleAction) -> DeskGrant | None:
+    """Return the grant to end, or the desk user who can be granted roles, with those granted so far."""
+    grant = next((one for one in roster.list_grants(lei) if one.name == name), None)
+    entry = roster.entries.get(name)
+    if action is PeopleAction.REVOKE:
+        return grant
+    if entry is None or not entry.person.may(Permission.DESK):
+        return None
+    is_in_force = grant is not None and act_for_firm(entry.person, grant) is not None
+    return DeskGrant(lei, name, entry.person.full_name, grant.roles if grant and is_in_force else ())
+
+
 def _check_request(wanted: PersonWanted) -> str:
     """Return why a request does not suit its action; empty if it does."""
-    takes_roles = wanted.action in (PeopleAction.ADD, PeopleAction.ROLES)
+    takes_roles = wanted.action in (PeopleAction.ADD, PeopleAction.ROLES, PeopleAction.GRANT)
+    if wanted.action is PeopleAction.GRANT and PageRole.ADMINISTER in wanted.roles:
+        return "desk_roles"
     if takes_roles and not (wanted.roles and set(wanted.roles) <= set(FIRM_ROLES)):
         return "roles"
     is_renaming = bool(wanted.full_name) and wanted.action is not PeopleAction.ADD
@@ -233,6 +267,16 @@ def _check_change(tools: HandlerContext, roster: Roster, lei: str, proposal: Peo
             "taken": entry is not None or (not file.is_managed_by(lei) if file else has_file),
             "namesake": any(is_same_person((name, proposal.full_name), one) for one in others),
             "too_many": len(others) >= PEOPLE_MAX,
+        }
+    elif proposal.action in DESK_ACTIONS:
+        known = _find_desk_user(roster, lei, name, proposal.action)
+        faults = {
+            "no_desk_user": known is None,
+            "outdated": known != DeskGrant(lei, name, proposal.full_name, proposal.roles_before),
+            "unchanged": proposal.roles == proposal.roles_before,
+            "upgrade": bool(
+                tools.store.read(lambda one: list_lacking(one, DESK_GRANTS, [tools.settings.sp]))
+            ),
         }
     elif entry is None or not entry.is_managed_by(lei):
         return "unknown"

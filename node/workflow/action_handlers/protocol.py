@@ -6,7 +6,7 @@ A handler checks the user's rights and the current state itself: the caller has 
 import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
-from contextlib import asynccontextmanager, closing, contextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager
 from dataclasses import dataclass, field
 from enum import StrEnum
 from types import MappingProxyType
@@ -17,6 +17,7 @@ from adapters.link import Receive
 from node.consortium.network.network_file import Network
 from node.consortium.setup.page_settings import Act
 from node.consortium.setup.settings import NodeSettings
+from node.core.base.identity import is_desk_login, own_login
 from node.core.base.output_model import OutputModel
 from node.core.keys.keyring import KeyRing
 from node.core.store.store import STORE_FILE, Store, read_store
@@ -52,6 +53,7 @@ class ActionStatus(StrEnum):
     LATER = "later"  # the node is unavailable; retry
     BACKLOG = "backlog"  # nothing was done, as the firm's earlier messages are still unread; retry
     BAD_REASON = "bad_reason"  # the reason is missing, too long, or not taken by this action
+    BOTH_SIDES = "both_sides"  # the user works for the counterparty too, so a colleague has to do it
 
 
 class ActionResponse(NamedTuple):
@@ -111,21 +113,20 @@ class HandlerContext:
     )
 
     @asynccontextmanager
-    async def lock(self, institution: str, scope: LockScope) -> AsyncIterator[None]:
-        """Hold a firm's lock for a request.
+    async def lock(self, person: User, scope: LockScope) -> AsyncIterator[None]:
+        """Hold the lock of a user's firm for a request, and a desk user's own, who may act for two at once.
 
-        Raises LockTimeoutError, so that none is carried out long after.
+        Raises LockTimeoutError, so that no request is carried out long after.
         """
-        lock = self.locks[institution, scope]
-        try:
-            async with asyncio.timeout(LOCK_SECONDS):
-                await lock.acquire()
-        except TimeoutError as error:
-            raise LockTimeoutError from error
-        try:
+        own = [own_login(person.name)] if is_desk_login(person.name) else []
+        async with AsyncExitStack() as held:
+            try:
+                async with asyncio.timeout(LOCK_SECONDS):
+                    for owner in (*own, person.rights.institution):
+                        await held.enter_async_context(self.locks[owner, scope])
+            except TimeoutError as error:
+                raise LockTimeoutError from error
             yield
-        finally:
-            lock.release()
 
     @contextmanager
     def view(self) -> Iterator[StoreReader]:

@@ -61,6 +61,7 @@ from node.reporting.inspection.rule_proposals import (
 )
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.audit_records import build_user_action
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.late_answers import NOT_INSTRUCTED, answer_in_advance
 from node.workflow.action_handlers.notes import sanitize_text
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
@@ -198,6 +199,7 @@ def _plan_signature(view: StoreReader, person: User, what: Mapping[str, Any]) ->
     firm, today, rules = person.rights.institution, _today(view), _read_rules(view, person, what)
     if firm not in (rules.broker, rules.investor):
         return None
+    _require_one_side(view, person, rules)
     measure_signature(view, firm, rules, today)
     for pending in list_pending_signatures(view, firm, today):
         if canonical_bytes(pending.document) == canonical_bytes(rules):
@@ -221,6 +223,12 @@ def _plan_signature(view: StoreReader, person: User, what: Mapping[str, Any]) ->
     return _Step(
         _build_record(person, UserActionKind.PROPOSED, RULE_SIGNATURE, id=name, messages=text), entries
     )
+
+
+def _require_one_side(view: StoreReader, person: User, rules: RulesDocument) -> None:
+    """Raise MandateError if a desk user serves both firms: rules decide which of their trades agree."""
+    if any(map(SideCheck(view, person).serves, (rules.broker, rules.investor))):
+        raise MandateError(CodedText("desk_signs_for_both"))
 
 
 def _read_rules(view: StoreReader, person: User, what: Mapping[str, Any]) -> RulesDocument:
@@ -253,6 +261,7 @@ def _plan_answer(
     about = {"id": build_decision_id(pending.id), "about": pending.id}
     if not approves:
         return _Step(_build_record(person, UserActionKind.TURNED_DOWN, RULE_SIGNATURE, **about))
+    _require_one_side(view, person, pending.document)
     uses = measure_signature(view, firm, pending.document, today)
     # If both firms have begun with equal rules, the second joins the first: two proposals would never meet.
     agreement = pending.proposal.act if pending.proposal else pending.request.agreement

@@ -7,7 +7,7 @@
 
 import asyncio
 import hashlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -18,6 +18,7 @@ from node.pipeline.settlement.decisions import is_decision
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import is_held, submit
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.preparation import ChosenAction, build_dispatch
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.amendments import build_figure_form
@@ -74,7 +75,7 @@ def plan_correction(tools: HandlerContext, person: User, what: Mapping[str, Any]
 
 def _plan(tools: HandlerContext, person: User, request: _Request) -> PlannedChange | None:
     with tools.view() as view:
-        found = _chosen(view, person.rights, request)
+        found = _choose(view, person, [request])[request.trade]
         action = build_dispatch(person, found) if isinstance(found, ChosenAction) else None
         return action.change._replace(needs_approval=is_held(view, person, action)) if action else None
 
@@ -106,7 +107,7 @@ async def handle_bulk_action(tools: HandlerContext, person: User, what: Mapping[
 
     def choose() -> dict[str, ChosenAction | ActionStatus]:
         with tools.view() as view:
-            return {one.trade: _chosen(view, person.rights, one) for one in requests}
+            return _choose(view, person, requests)
 
     if not may_act(person.rights):
         return ActionResponse(ActionStatus.FORBIDDEN)
@@ -164,7 +165,7 @@ def _digest(*lines: str) -> str:
 async def _do(tools: HandlerContext, person: User, request: _Request) -> ActionResponse:
     def chosen() -> ChosenAction | ActionStatus:
         with tools.view() as view:
-            return _chosen(view, person.rights, request)
+            return _choose(view, person, [request])[request.trade]
 
     found = await asyncio.to_thread(chosen) if may_act(person.rights) else ActionStatus.FORBIDDEN
     return ActionResponse(found) if isinstance(found, ActionStatus) else await _submit(tools, person, found)
@@ -177,6 +178,19 @@ async def _submit(
         lambda: [build_dispatch(person, one, is_bulk=is_bulk) for one in every]
     )
     return await submit(tools, person, dispatches)
+
+
+def _choose(
+    view: StoreReader, person: User, requests: Iterable[_Request]
+) -> dict[str, ChosenAction | ActionStatus]:
+    """Return for each request's trade the action that this user may send, or a status."""
+    check, found = SideCheck(view, person), dict[str, ChosenAction | ActionStatus]()
+    for request in requests:
+        one = found[request.trade] = _chosen(view, person.rights, request)
+        if isinstance(one, ChosenAction):
+            partner = one.offer.partner.trade if one.offer.partner else ""
+            found[request.trade] = ActionStatus.BOTH_SIDES if check.bars_trade(one.trade, partner) else one
+    return found
 
 
 def _chosen(view: StoreReader, rights: AccessRights, request: _Request) -> ChosenAction | ActionStatus:

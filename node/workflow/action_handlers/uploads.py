@@ -18,6 +18,7 @@ from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, qu
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import PreparedAction, submit, wait_for_intake
 from node.workflow.action_handlers.audit_records import build_user_action
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.available_actions import is_served_here, may_act
 from node.workflow.trade_actions.effect import UNKNOWN_EFFECT, classify_effects
@@ -70,6 +71,8 @@ def _build_dispatch(
         preview = preview_any_upload(view, rights.institution, given, answers)
         if not preview.can_be_sent or preview.digest != what["seen"]:
             return ActionStatus.DONE if preview.is_sent else ActionStatus.CHANGED
+        if SideCheck(view, person).bars_upload(preview):
+            return ActionStatus.BOTH_SIDES
         if isinstance(preview, CorrectionPreview) and preview.corrected.arrival:
             return _prepare_correction(view, person, preview, preview.corrected.arrival)
         arrival = build_upload_arrival(view, rights.institution, person.name, preview.layout_id, preview.raw)

@@ -49,9 +49,9 @@ def _build_entry(change: PeopleChange, zone: ZoneInfo) -> AuditEntry:
     return AuditEntry(
         action=f"person_{proposal.action}",
         outcome=AuditOutcome.AWAITING_APPROVAL if is_open else _OUTCOMES[change.state],
-        channel=None if proposal.channel == "operator" else proposal.channel,
+        channel=proposal.channel if proposal.channel in ("page", "api") else None,
         by=build_step(proposal.by, zone, change.position),
-        approved=build_step(change.approvals[-1], zone) if is_done and change.approvals else None,
+        approved=build_step(change.approvals[-1], zone) if is_done and len(change.approvals) > 1 else None,
         rejected=build_step(change.rejection, zone) if change.rejection else None,
         changes=tuple(AuditChange(field=name, before=old, after=new) for name, (old, new) in values.items()),
     )

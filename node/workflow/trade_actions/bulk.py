@@ -70,6 +70,7 @@ class Exclusion(StrEnum):
     """The reason why a bulk action leaves a trade out. Each has a text "excluded_VALUE" in the catalogue."""
 
     NOT_FOUND = "not_found"
+    BOTH_SIDES = "both_sides"
     CANCELLED = "cancelled"
     NOT_FINAL = "not_final"
     UNDER_WAY = "under_way"

@@ -5,6 +5,8 @@ The list of users:
     roster, roster_entry       those users, with their firms' changes; start here
     publisher                  copies those changes from the store to the roster
     invitations, guest_users   invited users, and those who act for a guest
+    desk_grants                the provider's staff, who act for the firms that have granted them roles
+    subscriptions              where users and firms have chosen to get notices
 
 Signing in:
     passwords, login_throttle  password hashes, and limits on attempts

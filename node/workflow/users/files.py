@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, model_validator
 
+from adapters.links.http.settings import Digest
 from canonical.identifiers import Lei
 from node.consortium.setup.settings import NodeSettings, SettingsError, SettingsModel, load_settings_file
 from node.consortium.setup.toml_folder import find_listing_error
@@ -24,6 +25,8 @@ class PersonSettings(SettingsModel):
     institution: the LEI of the employer, whose trades the person sees. client: instead of it, the name of a
     client, as which the person reads: so a trust bank's staff sees what the trust bank hears. Operators need
     neither.
+    desk: instead of either, the person is one of the provider's staff, and works for the firms that grant it.
+    token_sha256: a desk user's tokens for the API, from `yakujo keys api`.
     roles: "look", "act", "approve", "administer", and "operate" for the SP's operators.
     language: of the page, until the person chooses another one; the browser's if not given.
     password: its hash, from `yakujo user password`; without one the person signs in by a one-time address or
@@ -33,16 +36,24 @@ class PersonSettings(SettingsModel):
     full_name: Annotated[str, Field(min_length=1, max_length=100)]
     institution: Lei | None = None
     client: str | None = None
+    desk: bool = False
     roles: Annotated[frozenset[PageRole], Field(min_length=1)] = frozenset({PageRole.LOOK})
     language: Language | None = None
     password: Annotated[str, HASHED] | None = None
     second_factor: bool = False
+    token_sha256: Annotated[tuple[Digest, ...], Field(max_length=8)] = ()
 
     @model_validator(mode="after")
     def _reads_for_somebody(self) -> "PersonSettings":
         if self.institution and self.client:
             raise ValueError("give institution or client, not both: a client's file names its institution")
-        if not (self.institution or self.client) and self.roles != {PageRole.OPERATE}:
+        if self.desk and (self.institution or self.client or self.roles - {PageRole.LOOK, PageRole.OPERATE}):
+            raise ValueError("desk: leave out institution, client and roles, as each firm grants its own")
+        if self.token_sha256 and not self.desk:
+            raise ValueError(
+                "token_sha256: only a desk user has tokens. Give a firm's system a client's file"
+            )
+        if not (self.institution or self.client or self.desk) and self.roles != {PageRole.OPERATE}:
             raise ValueError('give the LEI of the institution, or a client: only "operate" needs neither')
         return self
 

@@ -8,6 +8,7 @@ from typing import Final, Literal
 
 from canonical.guest_ids import is_guest_id
 from node.consortium.network.guest import Guest
+from node.core.base.identity import FOR_GUEST
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
 from node.workflow.users.roster_entry import RosterEntry
 from node.workflow.users.user import User
@@ -15,7 +16,6 @@ from node.workflow.users.user import User
 GuestOrigin = Literal["entered", "link", "file", "unknown"]
 """How a guest's side arrived: from its sponsor's staff, its own user on the page, or its own system."""
 
-_FOR: Final = " for "
 _AT: Final = " at "
 
 
@@ -29,9 +29,8 @@ def list_guest_users(guests: Iterable[Guest]) -> Iterator[RosterEntry]:
             yield RosterEntry(person=User(name=name, full_name=address, rights=rights, roles=roles))
 
 
-def act_for_guest(entry: RosterEntry, guest: Guest) -> User | None:
+def act_for_guest(person: User, guest: Guest) -> User | None:
     """Return a user of the guest's sponsor with the same roles at the guest; None for anybody else."""
-    person = entry.person
     roles = person.roles - {PageRole.OPERATE, PageRole.ADMINISTER}
     if person.rights.institution != guest.sponsor or person.rights.copy_scope is not None:
         return None
@@ -47,18 +46,18 @@ def build_guest_login(address: str, guest: str) -> str:
 
 def build_sponsor_login(login: str, guest: str) -> str:
     """Return the login under which a sponsor's user acts for a guest."""
-    return f"{login}{_FOR}{guest}"
+    return f"{login}{FOR_GUEST}{guest}"
 
 
 def split_login(login: str) -> tuple[str, str]:
     """Return the user's own login or mail address, and the guest's id, which is empty for other users."""
-    own, _, guest = login.partition(_FOR if _FOR in login else _AT)
+    own, _, guest = login.partition(FOR_GUEST if FOR_GUEST in login else _AT)
     return (own, guest) if is_guest_id(guest) else (login, "")
 
 
 def is_entered(login: str) -> bool:
     """Return whether a login is that of a sponsor's user who acts for a guest."""
-    return _FOR in login
+    return FOR_GUEST in login
 
 
 def is_at_guest(person: User) -> bool:

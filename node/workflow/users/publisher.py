@@ -58,6 +58,6 @@ async def publish_people(
 
 
 def _applies(record: PeopleRecord, served: Container[str]) -> bool:
-    """Leave out the users that a former client has added: nobody could remove them any more."""
-    is_addition = isinstance(record.content, PeopleProposal) and record.content.action is PeopleAction.ADD
-    return record.institution in served or not is_addition
+    """Leave out the users and grants that a former client has added: nobody could remove them any more."""
+    action = record.content.action if isinstance(record.content, PeopleProposal) else None
+    return record.institution in served or action not in (PeopleAction.ADD, PeopleAction.GRANT)

@@ -1,11 +1,14 @@
 """The users who may sign in: those of `people/` at the last start or reload, with their firms' changes.
 
-Guests have a user for each mail address.
+Guests have a user for each mail address, and desk users one for each firm that has granted them roles.
 The node writes each list to a file in the data folder, and the page's process reads them.
 """
 
+import hmac
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
+from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
@@ -14,11 +17,14 @@ from adapters.errors import YakujoError
 from node.consortium.network.guest import Guest
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
+from node.core.base.identity import SERVING
 from node.core.base.private_file import write_private
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.people_changes import ChangeState, PeopleChange, list_people_changes
 from node.pipeline.clients.people_records import PeopleRecord
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
+from node.pipeline.settlement.quarantine import read_quarantine
+from node.workflow.users.desk_grants import DeskGrant, act_for_firm, list_grants
 from node.workflow.users.files import PersonSettings, load_user_settings
 from node.workflow.users.guest_users import act_for_guest, is_entered, list_guest_users, split_login
 from node.workflow.users.roster_entry import Entries, RosterEntry, apply_changes
@@ -46,6 +52,7 @@ def build_roster(settings: NodeSettings, network: Network) -> tuple[dict[str, Ro
                 person=_person(name, one, settings, clients, network),
                 password=one.password,
                 second_factor=one.second_factor,
+                tokens=one.token_sha256,
             )
         except YakujoError as error:
             faults += [f"person {name}: {line}" for line in str(error).splitlines()]
@@ -74,7 +81,7 @@ def _person(
     return User(
         name=name,
         full_name=one.full_name,
-        rights=get_access_rights(StaffMember(one.roles, one.institution or "", client, shown)),
+        rights=get_access_rights(StaffMember(one.roles, one.institution or "", client, shown, one.desk)),
         roles=one.roles,
         language=one.language,
     )
@@ -86,7 +93,7 @@ class Roster:
     def __init__(self, data_folder: Path) -> None:
         self._file, self._records = (data_folder / SIGN_INS / name for name in (ROSTER_FILE, RECORDS_FILE))
         self._guests = data_folder / SIGN_INS / GUESTS_FILE
-        self._snapshot = _Snapshot((), {}, None, (), {}, {})
+        self._data_folder, self._snapshot = data_folder, _Snapshot((), {}, None, (), {}, {})
 
     @property
     def entries(self) -> Entries:
@@ -109,12 +116,37 @@ class Roster:
         return self._load().guests
 
     def find_user(self, login: str) -> User | None:
-        """Return the user with a login, which may be that of a sponsor's user who acts for a guest."""
+        """Return the user with a login, which may name a desk user's firm, a sponsor's guest, or both."""
         known, (own, guest) = self._load(), split_login(login)
         if login in known.entries:
             return known.entries[login].person
-        is_known = is_entered(login) and own in known.entries and guest in known.guests
-        return act_for_guest(known.entries[own], known.guests[guest]) if is_known else None
+        if is_entered(login):
+            sponsor = self.find_user(own) if guest in known.guests else None
+            return sponsor and act_for_guest(sponsor, known.guests[guest])
+        name, _, lei = login.partition(SERVING)
+        return self.list_desk_firms(name).get(lei)
+
+    def list_desk_firms(self, login: str) -> dict[str, User]:
+        """Return a desk user as each firm has granted it, by the firm's LEI."""
+        firms = self._load().desk.get(login, {})
+        # After a restore, a firm's revocation may be missing, as may the removal of one of its own users.
+        state = read_quarantine(self._data_folder) if firms else None
+        return {lei: one for lei, one in firms.items() if state is None or not state.blocks_sign_in(lei)}
+
+    def list_grants(self, lei: str) -> list[DeskGrant]:
+        """List a firm's grants to desk users, also to those who cannot sign in now."""
+        return list_grants(self.list_changes(lei))
+
+    def list_colleagues(self, lei: str) -> dict[str, User]:
+        """Return all who work for a firm, its staff and desk users, by the name with which they sign in."""
+        staff = (one.person for one in self.list_staff(lei))
+        desk = {name: self.list_desk_firms(name).get(lei) for name in self._load().desk}
+        return {one.name: one for one in staff} | {name: one for name, one in desk.items() if one}
+
+    def find_token_user(self, digest: str) -> str | None:
+        """Return the login of the desk user who has the API token with this digest."""
+        tokens = ((name, one) for name, entry in self.entries.items() for one in entry.tokens)
+        return next((name for name, one in tokens if hmac.compare_digest(one, digest)), None)
 
     def list_staff(self, lei: str) -> list[RosterEntry]:
         """List the users who see a firm's data, by name."""
@@ -167,8 +199,15 @@ class Roster:
                 guests = _parse(self._guests, _GUESTS) or {}
                 entries = {one.person.name: one for one in list_guest_users(guests.values())}
                 entries.update(apply_changes(files, changes))
-                self._snapshot = _Snapshot(version, files, names, changes, entries, guests)
+                desk = _build_desk(entries, list_grants(changes))
+                self._snapshot = _Snapshot(version, files, names, changes, entries, guests, desk)
         return self._snapshot
+
+
+@lru_cache(maxsize=8)
+def get_roster(data_folder: Path) -> Roster:
+    """Return a process's shared roster, which parses its files only after a change. Thread-safe."""
+    return Roster(data_folder)
 
 
 class _Snapshot(NamedTuple):
@@ -180,6 +219,15 @@ class _Snapshot(NamedTuple):
     changes: Sequence[PeopleChange]
     entries: Entries
     guests: Mapping[str, Guest]
+    desk: Mapping[str, Mapping[str, User]] = MappingProxyType({})
+
+
+def _build_desk(entries: Entries, grants: Sequence[DeskGrant]) -> dict[str, dict[str, User]]:
+    desk = dict[str, dict[str, User]]()
+    for grant in grants:
+        if grant.name in entries and (person := act_for_firm(entries[grant.name].person, grant)):
+            desk.setdefault(grant.name, {})[grant.institution] = person
+    return desk
 
 
 def _find_version(file: Path) -> tuple[int, int, int] | None:

@@ -11,7 +11,7 @@ from node.core.base.identity import is_same_person
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.people_changes import APPROVALS, FIRM_ROLES, ChangeState, PeopleChange
 from node.pipeline.clients.people_records import PeopleAction
-from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
+from node.pipeline.clients.permissions import PageRole, Permission, StaffMember, get_access_rights
 from node.workflow.users.invitations import INVITATION_MICROSECONDS, Invitation
 from node.workflow.users.user import User
 
@@ -19,7 +19,7 @@ from node.workflow.users.user import User
 class RosterEntry(OutputModel):
     """A user who may sign in. password: its hash. second_factor: whether a TOTP code is needed.
 
-    change: the id of the firm's last change to the user.
+    change: the id of the firm's last change to the user. tokens: the digests of a desk user's API tokens.
     """
 
     person: User
@@ -27,22 +27,25 @@ class RosterEntry(OutputModel):
     second_factor: bool = False
     change: str | None = None
     invitation: Invitation | None = None
+    tokens: tuple[str, ...] = ()
 
     @cached_property
     def mark(self) -> str:
         """A digest of the user's rights and credentials. A session ends when this changes."""
-        counts = self.model_dump(mode="json", exclude={"person": {"name", "full_name", "language"}})
+        names = {"name", "full_name", "language"}
+        counts = self.model_dump(mode="json", exclude={"person": names, "tokens": True})
         if self.change is None:  # sessions outlast an upgrade
             del counts["change"], counts["invitation"]
         return hashlib.sha256(json.dumps(_sort_lists(counts), sort_keys=True).encode()).hexdigest()[:16]
 
     def is_managed_by(self, lei: str) -> bool:
-        """Return whether a firm may change this user: neither an operator, nor a third party's staff."""
+        """Return whether a firm may change this user: none of the provider's or a third party's staff."""
         rights = self.person.rights
         return (
             rights.institution == lei
             and rights.copy_scope is None
             and PageRole.OPERATE not in self.person.roles
+            and not self.person.may(Permission.DESK)
         )
 
 

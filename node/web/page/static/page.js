@@ -3,6 +3,7 @@
 "use strict";
 
 const one = (id) => document.getElementById(id);
+const FIRM_PATH = location.pathname.match(/^\/firms\/\w+/)?.[0] ?? ""; // where a desk user acts for a firm
 
 // ---- What has become of a press -----------------------------------------------------------------------------
 // It is told while the reader stays. Who keeps the address, or comes back to it, does not read it again.
@@ -100,7 +101,7 @@ async function tick() {
   if (!gone.length) return;
   const rows = gone.map((element) => element.matches("[data-trade]") ? [element] : [...element.querySelectorAll("[data-trade]")]);
   const names = [...new Set(rows.flat().map((row) => row.dataset.trade))].slice(0, 50);
-  const reply = await fetch(`/ended?trades=${names.map(encodeURIComponent).join()}`, { cache: "no-store" });
+  const reply = await fetch(`${FIRM_PATH}/ended?trades=${names.map(encodeURIComponent).join()}`, { cache: "no-store" });
   const ended = reply.ok ? await reply.json() : {};
   gone.forEach((element, place) => {
     // a trade may have stood elsewhere for a moment: it is ticked in one place

@@ -7,7 +7,7 @@ const queueBoxes = () => [...document.querySelectorAll(".queue tbody tr:not(.don
 
 function applyFilters() {
   const query = new URLSearchParams([...new FormData(one("filters"))].filter(([, value]) => value)).toString();
-  history.replaceState(history.state, "", query ? `/?${query}` : "/");
+  history.replaceState(history.state, "", one("filters").getAttribute("action") + (query && `?${query}`));
   const language = document.querySelector("header a[hreflang]");
   language.search = new URLSearchParams({ to: location.pathname + location.search });
   asked = location.href;

@@ -104,7 +104,7 @@ def test_the_rights_of_a_user(name, rights):
     [("clerk", {"act"}), ("ann", set()), ("operator", set()), ("broker", None), ("trustee", None)],
 )
 def test_only_the_sponsors_own_staff_act_for_a_guest(name, roles):
-    user = act_for_guest(FILES[name], Guest(id=RIVAL, sponsor=INVESTOR, name="Guest", bic="KAEDJPJT"))
+    user = act_for_guest(FILES[name].person, Guest(id=RIVAL, sponsor=INVESTOR, name="Guest", bic="KAEDJPJT"))
     assert (user and user.roles) == roles
 
 

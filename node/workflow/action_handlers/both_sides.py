@@ -1,0 +1,155 @@
+"""Keep one person from acting for both sides of a trade, where a desk serves both firms.
+
+A desk user's actions for one firm bar the same person, under any login, from the other side of that trade.
+Actions, proposals, approvals and uploads count. Notes, assignments, dismissals and rejections send nothing,
+and do not. A sponsor acts for its guest by design, under the two-person rule.
+"""
+
+from collections.abc import Iterable, Iterator
+from datetime import timedelta
+from functools import cached_property
+from typing import Final
+
+from adapters.clock import current_time
+from canonical.guest_ids import is_guest_id
+from node.core.base.identity import is_desk_login, is_same_person, own_login
+from node.pipeline.clients.staff import parse_staff_messages
+from node.pipeline.clients.stored_upload import unpack_upload
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
+from node.pipeline.trade_view.pairing import find_near_match
+from node.pipeline.trade_view.sides import TradeSide, read_side, read_sides
+from node.pipeline.trade_view.trade_ids import find_parties, list_halves
+from node.reporting.breaks.assignments import ASSIGN
+from node.reporting.breaks.dismissals import DISMISS
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_trace import list_trade_messages
+from node.workflow.action_handlers.action_messages import find_authors
+from node.workflow.trade_actions.approval import DAYS_BACK
+from node.workflow.trade_actions.bulk import (
+    BulkAction,
+    ExcludedTrade,
+    Exclusion,
+    IncludedTrade,
+    review_trades,
+)
+from node.workflow.trade_actions.party_state import load_party_state
+from node.workflow.uploads.approval import WHOLE_UPLOAD
+from node.workflow.uploads.correction_preview import CorrectionPreview
+from node.workflow.uploads.preview import Preview
+from node.workflow.users.roster import get_roster
+from node.workflow.users.user import User
+
+_SENDING: Final = (UserActionKind.ACTED, UserActionKind.PROPOSED, UserActionKind.APPROVED)
+
+
+class SideCheck:
+    """Decides what a user may not do for a firm, because of the user's work for its counterparty."""
+
+    def __init__(self, view: StoreReader, person: User) -> None:
+        self._view, self._person, self._firm = view, person, person.rights.institution
+        self._recent = dict[str, list[UserAction]]()
+
+    def bars_trade(self, trade: str, partner: str = "") -> bool:
+        """Return whether the user may not act on a trade. partner: the one that the action pairs it with."""
+        connection, parties = self._view.connection, find_parties(self._view.connection, trade) or ()
+        other = next((one for one in parties if one != self._firm), None)
+        if other is None or not self._may_share_staff(other):
+            return False
+        # The user can read the counterparty's amounts, so this side's would not be its own.
+        if self.serves(other) and (state := load_party_state(self._view, self._firm, trade)) and state.waits:
+            return True
+        near = find_near_match(connection, trade)
+        halves = list_halves(connection, filter(None, (trade, partner, near and near.trade)))
+        actions = (one for half in halves for one in iter_user_actions(connection, other, trade=half))
+        if any(self._is_own(one.action) for one in actions):
+            return True
+        return self._has_uploaded(other, trade, halves) or self._has_changed_unpaired(other, trade)
+
+    def bars_upload(self, preview: Preview) -> bool:
+        """Return whether the user may not send or approve an upload.
+
+        Nobody knows yet what its rows will pair with, so the whole relationship counts.
+        """
+        if isinstance(preview, CorrectionPreview):
+            groups = list(preview.corrected.messages)
+        else:
+            head, _ = unpack_upload(preview.raw)
+            groups = [parse_staff_messages(one.messages) for one in (head.trades if head else ())]
+        named = {party.lei for group in groups for one in group for party in (one.broker, one.investor)}
+        if not named:  # only the store can complete a corrected message, so it may be for any counterparty
+            firms = self._view.network_state.now.by_lei
+            named = {lei for lei in self._served if firms[lei].role is not firms[self._firm].role}
+        others = (lei for lei in named if lei and lei != self._firm and self._may_share_staff(lei))
+        return any(self.serves(lei) or self._list_recent(lei) for lei in others)
+
+    def serves(self, lei: str) -> bool:
+        """Return whether the user is a desk user to whom another firm has granted roles too."""
+        return lei != self._firm and lei in self._served
+
+    @cached_property
+    def _served(self) -> frozenset[str]:
+        roster = get_roster(self._view.settings.data_folder)
+        return frozenset(roster.list_desk_firms(own_login(self._person.name)))
+
+    def _may_share_staff(self, other: str) -> bool:
+        is_served = other in self._view.network_state.now.served_by(self._view.settings.sp)
+        return is_served and not is_guest_id(other) and not is_guest_id(self._firm)
+
+    def _is_own(self, action: UserAction) -> bool:
+        """Return whether an action for the counterparty is the user's. Two firms may employ namesakes."""
+        person = self._person
+        return (
+            (is_desk_login(action.person) or is_desk_login(person.name))
+            and action.did in _SENDING
+            and action.act not in (ASSIGN, DISMISS)
+            and is_same_person(
+                (own_login(person.name), person.full_name), (own_login(action.person), action.full_name)
+            )
+        )
+
+    def _list_recent(self, other: str) -> list[UserAction]:
+        if other not in self._recent:
+            first = current_time(self._view.zone).date() - timedelta(days=DAYS_BACK)
+            actions = iter_user_actions(self._view.connection, other, first=first)
+            self._recent[other] = [one.action for one in actions if self._is_own(one.action)]
+        return self._recent[other]
+
+    def _has_uploaded(self, other: str, trade: str, halves: list[str]) -> bool:
+        """Return whether the counterparty's side came from the user's upload, before this firm's grant."""
+        if not any(one.trade == WHOLE_UPLOAD for one in self._list_recent(other)):
+            return False
+        traced = (one for half in halves for one in list_trade_messages(self._view, half))
+        sent = [
+            (one.place.position, one.canonical)
+            for one in traced
+            if one.place and one.canonical and one.canonical.sender == other
+        ]
+        authors = find_authors(self._view.connection, other, trade, sent).values()
+        return any(self._is_own(one) for pair in authors for one in pair if one is not None)
+
+    def _has_changed_unpaired(self, other: str, trade: str) -> bool:
+        """Return whether a correction could pair a trade with a side on which the user has acted."""
+        names = {one.trade for one in self._list_recent(other)}
+        side = read_side(self._view.connection, trade) if names else None
+        if side is None or side.other is not None:
+            return False
+        unpaired = (one for one in read_sides(self._view.connection, *names) if one.other is None)
+        return any(_name_firms_and_security(one) == _name_firms_and_security(side) for one in unpaired)
+
+
+def review_for(
+    view: StoreReader, person: User, action: BulkAction, names: Iterable[str]
+) -> Iterator[IncludedTrade | ExcludedTrade]:
+    """Review a bulk action, and exclude the trades on which the user may not act for this side."""
+    check, names = SideCheck(view, person), list(dict.fromkeys(names))
+    for name, one in zip(names, review_trades(view, person.rights, action, names), strict=True):
+        if isinstance(one, IncludedTrade):
+            partner = one.offer.partner.trade if one.offer.partner else ""
+            if check.bars_trade(one.trade.id, partner):
+                yield ExcludedTrade(name, one.trade, Exclusion.BOTH_SIDES)
+                continue
+        yield one
+
+
+def _name_firms_and_security(side: TradeSide) -> tuple[str, str, str | None]:
+    return side.broker, side.investor, side.terms.instrument.isin
