@@ -278,6 +278,7 @@ DatedBy = Literal["trade_date", "settlement_date"]
 Discounted = Literal["last", "first"]
 Exclusion = Literal[
     "not_found",
+    "both_sides",
     "cancelled",
     "not_final",
     "under_way",
@@ -356,7 +357,7 @@ MatchingModel = Literal[
 Mode = Literal["down", "up", "half_up", "half_even", "floor", "ceiling"]
 OrderFormat = Literal["basic", "discretionary", "algorithmic", "principal", "program"]
 PageRole = Literal["look", "act", "approve", "operate", "administer"]
-PeopleAction = Literal["add", "roles", "reset", "remove"]
+PeopleAction = Literal["add", "roles", "reset", "remove", "grant", "revoke"]
 PredictedResult = Literal["agrees", "fits", "differs", "refused"]
 QueueCause = Literal[
     "quantity",
@@ -737,6 +738,20 @@ class AsStated(TypedDict):
     commissions: NotRequired[list[PreliminaryCommission]]
     symbol: NotRequired[str]
     symbol_suffix: NotRequired[str]
+
+
+class AssignedItems(TypedDict):
+    """The keys of the items that were assigned, and of those that are no longer in the queue."""
+
+    assigned: list[str]
+    gone: list[str]
+
+
+class AssignmentWanted(TypedDict):
+    """Items of the work queue, by `key`. assignee: a colleague's login, or empty for nobody."""
+
+    items: list[str]
+    assignee: str
 
 
 class AuditChange(TypedDict):
@@ -1520,6 +1535,44 @@ class Deadlines(TypedDict):
     remind_at: list[str]
 
 
+class DeskFirm(TypedDict):
+    """A firm for which you work, with your roles there. count, overdue: of its whole queue."""
+
+    lei: str
+    name: str
+    roles: list[PageRole]
+    count: int
+    overdue: int
+
+
+class DeskItem(TypedDict):
+    """An item of a firm's queue. firm: its LEI, which goes into the path of every action."""
+
+    firm: str
+    item: QueueItem
+
+
+class DeskQueue(TypedDict):
+    """The work queues of all your firms, in the order of one firm's.
+
+    count, overdue: of the items that match the filters. next: the `offset` of the following items.
+    """
+
+    at: str
+    count: int
+    overdue: int
+    firms: list[DeskFirm]
+    items: list[DeskItem]
+    next: NotRequired[int]
+    complete: bool
+
+
+class DeskTrades(TypedDict):
+    """Your firms at which a search has found trades."""
+
+    firms: list[FoundAtFirm]
+
+
 class Difference(TypedDict):
     """One field in which the two sides differ.
 
@@ -1799,9 +1852,13 @@ class FirmOutcome(TypedDict):
 
 
 class FirmPeople(TypedDict):
-    """Your users of this service provider's page, and the changes that await approval."""
+    """Your users of this service provider's page, and the changes that await approval.
+
+    desk: the provider's staff to whom you have granted roles.
+    """
 
     people: list[ListedPerson]
+    desk: list[ListedDeskUser]
     pending: list[PendingPersonChange]
 
 
@@ -1810,6 +1867,15 @@ class FirmSsis(TypedDict):
 
     ssis: list[Ssi]
     pending: list[Ssi]
+
+
+class FoundAtFirm(TypedDict):
+    """A firm's latest trades that match a search. more: it has further ones."""
+
+    lei: str
+    name: str
+    trades: list[ListedTrade]
+    more: bool
 
 
 class Fund(TypedDict):
@@ -2140,6 +2206,14 @@ class Link(TypedDict):
     value: str
 
 
+class ListedDeskUser(TypedDict):
+    """One of your provider's staff who may work for you. name: the login."""
+
+    name: str
+    full_name: str
+    roles: list[PageRole]
+
+
 class ListedGuest(TypedDict):
     """A guest. admitted: false until the network's members have voted for it."""
 
@@ -2380,7 +2454,10 @@ class PendingPersonChange(TypedDict):
 
 
 class PersonWanted(TypedDict):
-    """A change to one user. name: the login. full_name: only to add. roles: to add, or to change roles."""
+    """A change to one user. name: the login. full_name: only to add. roles: for add, roles and grant.
+
+    The actions grant and revoke are about a user of your provider's desk. A revocation needs no approval.
+    """
 
     action: PeopleAction
     name: str
@@ -4659,6 +4736,58 @@ class Client(Caller):
         )
         return found
 
+    def assign_items(self, body: AssignmentWanted) -> AssignedItems:
+        """Assign items of your work queue to a colleague, or to nobody."""
+        found: AssignedItems = json.loads(self._call("POST", "/v1/assignments", body=body))
+        return found
+
+    def get_desk_queue(
+        self,
+        *,
+        counterparty: str | None = None,
+        market: str | None = None,
+        cause: str | None = None,
+        day: str | None = None,
+        firm: str | None = None,
+        offset: int | None = None,
+        limit: int | None = None,
+    ) -> DeskQueue:
+        """For a desk user: one work queue of all firms that have granted you roles.
+
+        counterparty: Trades with this counterparty only, by its LEI.
+        market: Items of this market only.
+        cause: Items with this cause only, or those of this `group`.
+        day: Items of this trade date only.
+        firm: Items of this firm only, by its LEI.
+        offset: How many items to skip.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
+        """
+        found: DeskQueue = json.loads(
+            self._call(
+                "GET",
+                "/v1/desk/queue",
+                {
+                    "counterparty": counterparty,
+                    "market": market,
+                    "cause": cause,
+                    "day": day,
+                    "firm": firm,
+                    "offset": offset,
+                    "limit": limit,
+                },
+            )
+        )
+        return found
+
+    def search_desk_trades(self, *, words: str | None = None, limit: int | None = None) -> DeskTrades:
+        """For a desk user: search the trades of all firms that have granted you roles.
+
+        words: References, securities, funds, counterparties, dates or amounts, as in the page's search.
+        limit: The maximum number of items. Trades that were opened by one message stay together.
+        """
+        found: DeskTrades = json.loads(self._call("GET", "/v1/desk/trades", {"words": words, "limit": limit}))
+        return found
+
     def list_ssis(self) -> FirmSsis:
         """Your SSIs, and those that await approval."""
         found: FirmSsis = json.loads(self._call("GET", "/v1/ssis"))
@@ -4675,7 +4804,7 @@ class Client(Caller):
         return found
 
     def propose_person(self, body: PersonWanted) -> FirmPeople:
-        """Propose to add, change, reset or remove a user. Two administrators approve it on the page."""
+        """Propose a change to a user, for two administrators to approve; or end a desk user's access at once."""
         found: FirmPeople = json.loads(self._call("POST", "/v1/people", body=body))
         return found
 

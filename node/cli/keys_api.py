@@ -19,7 +19,8 @@ def api(
 
     The command writes the token to a file. The client sends it as `Authorization: Bearer TOKEN`. Deliver it
     over a secure channel, and keep no copy. Put the printed line under [link] in the client's file in
-    clients/: it does not reveal the token. A list there may hold several tokens during a rotation.
+    clients/, or into a desk user's file in people/: it does not reveal the token.
+    A list there may hold several tokens during a rotation.
     """
     if file.is_file() and file.read_bytes()[: len(PREFIX)] not in (b"", PREFIX.encode()):
         raise SetupError(f"{file} exists and holds no token: name a new file for the token")

@@ -33,8 +33,8 @@ need neither a mapping nor an endpoint for each step. A submission is parsed twi
 once, and also queued in case the response is lost. A page of trades scans at most 2,000 submissions, so a
 selective filter takes many.
 
-- There are no webhooks. They need credentials and retries for other people's servers, and a long poll is as
-  quick.
+- Answers have no webhooks. They need credentials and retries for other people's servers, and a long poll is
+  as quick.
 - Events acknowledge nothing, because libraries send `Last-Event-ID` before the program has stored the event.
   Deliveries already log every change, so a stream resumes from their ids, also after a restart.
 - Clients use bearer tokens, as certificates would need an authority each. A token is 32 random bytes, so a

@@ -31,7 +31,7 @@ class NoticeTask(NamedTuple):
     reminder: str
 
 
-class CauseCount(NamedTuple):
+class NoticeLine(NamedTuple):
     """A firm's items of one cause. deadline: the earliest."""
 
     cause: QueueCause
@@ -70,14 +70,14 @@ class NoticeDigest:
         """Count the recipient's own items that no earlier notice had."""
         return sum(one.topic in self.topics and one.topic not in told for one in self.tasks.values())
 
-    def count_causes(self) -> dict[str, list[CauseCount]]:
+    def count_causes(self) -> dict[str, list[NoticeLine]]:
         """Count each firm's items by cause, the earliest deadline first."""
         deadlines = defaultdict[tuple[str, QueueCause], list[datetime]](list)
         for item, _, _ in self.tasks.values():
             deadlines[item.firm, item.cause].append(item.deadline)
-        found = defaultdict[str, list[CauseCount]](list)
+        found = defaultdict[str, list[NoticeLine]](list)
         for (firm, cause), times in sorted(deadlines.items(), key=lambda pair: (min(pair[1]), pair[0])):
-            found[firm].append(CauseCount(cause, len(times), min(times)))
+            found[firm].append(NoticeLine(cause, len(times), min(times)))
         return found
 
 
@@ -153,7 +153,7 @@ def _summarize(digest: NoticeDigest, told: Collection[str], say: Translator) -> 
     return say("notice_summary", count=len(digest.tasks), new=digest.count_new(told), due=digest.due)
 
 
-def _describe(count: CauseCount, say: Translator, zone: ZoneInfo) -> str:
+def _describe(count: NoticeLine, say: Translator, zone: ZoneInfo) -> str:
     time = say.moment(count.deadline.astimezone(zone))
     return say("notice_cause", cause=say(f"cause_{count.cause}"), count=count.items, time=time)
 

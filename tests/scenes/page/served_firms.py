@@ -124,8 +124,8 @@ class Provider:
         """Have both sides send trades, by default with a break. Their references end in -B and -M."""
         bic, client_name = ("ASMGJPJT", "investor") if manager == INVESTOR else ("RIVLJPJT", "rival")
         for name in names:
-            await self.node.arrives("broker", report(f"{name}-B", investor=bic, **{"order": name} | changes))
-        rows = (block(f"{name}-M", commission=commission, **{"order": name} | changes) for name in names)
+            await self.node.arrives("broker", report(f"{name}-B", order=name, investor=bic, **changes))
+        rows = (block(f"{name}-M", order=name, commission=commission, **changes) for name in names)
         await self.node.arrives(client_name, file(*rows))
         await self.settled()
 
