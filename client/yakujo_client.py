@@ -4804,7 +4804,7 @@ class Client(Caller):
         return found
 
     def propose_person(self, body: PersonWanted) -> FirmPeople:
-        """Propose a change to a user, for two administrators to approve; or end a desk user's access at once."""
+        """Propose a change to a user, for two administrators to approve; or end a desk user's access."""
         found: FirmPeople = json.loads(self._call("POST", "/v1/people", body=body))
         return found
 

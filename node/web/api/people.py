@@ -81,7 +81,7 @@ async def list_people(call: ApiCall, _query: NoParameters) -> FirmPeople:
 
 @operation(PATH, 202, bytes_max=BYTES_MAX, errors=(404, 409))
 async def propose_person(call: ApiCall, body: PersonWanted) -> FirmPeople:
-    """Propose a change to a user, for two administrators to approve; or end a desk user's access at once."""
+    """Propose a change to a user, for two administrators to approve; or end a desk user's access."""
     response = await dispatch(call, "propose people", body.model_dump(mode="json"))
     if cause := response.more.get("cause"):
         raise http_error(409, words(cause).en)

@@ -174,7 +174,8 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         waiting = list_proposal_cards(store, reader, trade=trade)
         if is_barred := may_propose(reader) and SideCheck(store, reader.person).bars_trade(trade):
             allowed = reader.rights.allowed - {Permission.ACT}  # so that no button or form is offered
-            shown = build_trade_page(store, replace(reader.rights, allowed=allowed), name, at) or shown
+            read_only = build_trade_page(store, replace(reader.rights, allowed=allowed), name, at)
+            shown = replace(read_only or shown, notes=shown.notes)
             waiting = tuple(replace(one, can_answer=False) for one in waiting)
         return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen), is_barred
 

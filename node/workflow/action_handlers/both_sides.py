@@ -13,6 +13,7 @@ from typing import Final
 from adapters.clock import current_time
 from canonical.guest_ids import is_guest_id
 from node.core.base.identity import is_desk_login, is_same_person, own_login
+from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.staff import parse_staff_messages
 from node.pipeline.clients.stored_upload import unpack_upload
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
@@ -47,6 +48,7 @@ class SideCheck:
 
     def __init__(self, view: StoreReader, person: User) -> None:
         self._view, self._person, self._firm = view, person, person.rights.institution
+        self._roster = get_roster(view.settings.data_folder)
         self._recent = dict[str, list[UserAction]]()
 
     def bars_trade(self, trade: str, partner: str = "") -> bool:
@@ -88,12 +90,14 @@ class SideCheck:
 
     @cached_property
     def _served(self) -> frozenset[str]:
-        roster = get_roster(self._view.settings.data_folder)
-        return frozenset(roster.list_desk_firms(own_login(self._person.name)))
+        return frozenset(self._roster.list_desk_firms(own_login(self._person.name)))
 
     def _may_share_staff(self, other: str) -> bool:
-        is_served = other in self._view.network_state.now.served_by(self._view.settings.sp)
-        return is_served and not is_guest_id(other) and not is_guest_id(self._firm)
+        """Return whether anybody at this node can have worked for both firms."""
+        if is_guest_id(other) or is_guest_id(self._firm):
+            return False
+        actions = (one.proposal.action for one in self._roster.list_changes(other))
+        return is_desk_login(self._person.name) or PeopleAction.GRANT in actions
 
     def _is_own(self, action: UserAction) -> bool:
         """Return whether an action for the counterparty is the user's. Two firms may employ namesakes."""
@@ -108,9 +112,13 @@ class SideCheck:
         )
 
     def _list_recent(self, other: str) -> list[UserAction]:
+        """List the user's last days' actions for a counterparty, which are read only if it knows the user."""
         if other not in self._recent:
+            staff = (one.person for one in self._roster.list_staff(other))
+            known = (*staff, *(one.proposal for one in self._roster.list_changes(other)))
+            is_known = is_same_person([self._person.full_name], (one.full_name for one in known))
             first = current_time(self._view.zone).date() - timedelta(days=DAYS_BACK)
-            actions = iter_user_actions(self._view.connection, other, first=first)
+            actions = iter_user_actions(self._view.connection, other, first=first) if is_known else ()
             self._recent[other] = [one.action for one in actions if self._is_own(one.action)]
         return self._recent[other]
 

@@ -52,7 +52,7 @@ def build_roster(settings: NodeSettings, network: Network) -> tuple[dict[str, Ro
                 person=_person(name, one, settings, clients, network),
                 password=one.password,
                 second_factor=one.second_factor,
-                tokens=one.token_sha256,
+                tokens=one.token_sha256 or None,
             )
         except YakujoError as error:
             faults += [f"person {name}: {line}" for line in str(error).splitlines()]
@@ -145,7 +145,7 @@ class Roster:
 
     def find_token_user(self, digest: str) -> str | None:
         """Return the login of the desk user who has the API token with this digest."""
-        tokens = ((name, one) for name, entry in self.entries.items() for one in entry.tokens)
+        tokens = ((name, one) for name, entry in self.entries.items() for one in entry.tokens or ())
         return next((name for name, one in tokens if hmac.compare_digest(one, digest)), None)
 
     def list_staff(self, lei: str) -> list[RosterEntry]:
@@ -169,7 +169,7 @@ class Roster:
     def replace_entries(self, entries: Entries) -> None:
         """Replace the users of `people/`."""
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        write_private(self._file, _WRITTEN.dump_json(dict(entries)))
+        write_private(self._file, _WRITTEN.dump_json(dict(entries), exclude_none=True))
 
     def replace_records(self, records: list[PeopleRecord]) -> None:
         """Replace the firms' changes."""

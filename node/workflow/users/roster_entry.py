@@ -27,7 +27,7 @@ class RosterEntry(OutputModel):
     second_factor: bool = False
     change: str | None = None
     invitation: Invitation | None = None
-    tokens: tuple[str, ...] = ()
+    tokens: tuple[str, ...] | None = None
 
     @cached_property
     def mark(self) -> str:

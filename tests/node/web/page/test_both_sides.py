@@ -59,7 +59,8 @@ async def test_whoever_asks_to_cancel_cannot_consent_for_the_counterparty(sp: Pr
 
     buttons = await sp.buttons("lee", INVESTOR, "T1-M")
     assert (await sp.buttons("kato", INVESTOR, "T1-M"), len(buttons)) == ({}, 2)
-    assert BARRED in await show(sp, "kato", INVESTOR, "T1-M")
+    text = await show(sp, "kato", INVESTOR, "T1-M")
+    assert (BARRED in text, '/say"' in text) == (True, True), "notes send nothing"
     consent = next(iter(buttons.values()))
     assert await sp.press("kato", consent) == "both_sides"
     kato, trade = await sp.user("kato"), consent[0].split("/")[-2]
