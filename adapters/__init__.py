@@ -11,6 +11,7 @@ The interfaces:
     link, origin_marks                             a transport, and the marks that it puts on an arrival
     format, layout, statement                      a codec; a file's structure; a page of a custodian's
                                                    statement
+    allegement                                     the fields of a settlement allegement, in any format
 
 Shared by links:
     address_rules, rate_limit, rejected_logons     who may connect, how often, and why a logon failed

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
     from adapters.alliance.settings import AllianceSettings
     from adapters.statement import StatementLine, StatementPage
+    from canonical.settlement.allegement import SettlementAllegement
     from canonical.settlement.statement import ReportTime
 
 Value: TypeAlias = Union[str, "Fields", list["Fields"]]
@@ -149,6 +150,14 @@ class NativeMessage:
         They explain a missing or unreadable field better than a mapping can.
         """
         return self.find_objections()
+
+
+class AllegementReading(NamedTuple):
+    """A custodian's settlement allegement or its end, or else the problems that reject it."""
+
+    allegement: "SettlementAllegement | None"
+    problems: tuple[Problem, ...]
+    reference: str
 
 
 class NativeStatement(NamedTuple):
@@ -341,6 +350,10 @@ class FormatSettings(BaseModel):
 
     def read_statement(self, message: NativeMessage, zone: "ZoneInfo") -> NativeStatement | None:  # noqa: ARG002 - most have none
         """Read a page of a custodian's statement; None for any other message. zone: for times in UTC."""
+        return None
+
+    def read_allegement(self, message: NativeMessage, zone: "ZoneInfo") -> AllegementReading | None:  # noqa: ARG002 - as above
+        """Read a custodian's settlement allegement, or its end; None for any other message."""
         return None
 
     def read_answer_line(self, message: NativeMessage) -> "StatementLine | None":  # noqa: ARG002 - as above

@@ -24,6 +24,7 @@ The custodian's answers:
     cancellation_reasons,             whether anything can still settle after a cancellation
     cancelled_part
     reconciliation                    compares confirmations with the instruction, and counts what has settled
+    allegement, allegement_ties       a counterparty's instruction that the custodian reports; its trade
 
 Each of these questions has one mechanism. Extend it, and add no second one.
 

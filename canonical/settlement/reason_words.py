@@ -166,13 +166,16 @@ def tolerated_in_words(settled: Decimal, by: Decimal, currency: str) -> tuple[st
 
 def values_in_words(field: str, confirmed: str, instructed: str) -> tuple[str, str]:
     """State the confirmed and the instructed value of a field, in English and Japanese."""
-    (one, one_ja), (other, other_ja) = (
-        _CONFIRMED_VALUES.get((field, value), (value, value)) for value in (confirmed, instructed)
-    )
+    (one, one_ja), (other, other_ja) = (value_in_words(field, value) for value in (confirmed, instructed))
     english, japanese = f"{one}, instructed {other}", f"通知は{one_ja}、指図は{other_ja}"
     if is_padded_account(field, confirmed, instructed):
         return f"{english} (they differ only in leading zeros)", f"{japanese}(違いは先頭のゼロのみ)"
     return english, japanese
+
+
+def value_in_words(field: str, value: str) -> tuple[str, str]:
+    """Return the value of a compared field in English and Japanese."""
+    return _CONFIRMED_VALUES.get((field, value), (value, value))
 
 
 def is_padded_account(field: str, confirmed: str, instructed: str) -> bool:

@@ -93,11 +93,19 @@ def with_discrepancies(
     scheme: the custodian's name for the scheme of the place's participant numbers.
     """
     found = tuple(
-        DifferingField(field=name, confirmed=_text(ours), instructed=_text(theirs))
-        for name, ours, theirs in _pairs(details, instruction, scheme)
-        if ours is not None and theirs is not None and ours != theirs
+        DifferingField(field=one.field, confirmed=one.confirmed, instructed=one.instructed)
+        for one in compare_details(details, instruction, scheme)
     )
     return replace(answer, discrepancies=found or None)
+
+
+def compare_details(
+    details: ConfirmedDetails, instruction: SettlementInstruction, scheme: str | None = None
+) -> Iterator[Discrepancy]:
+    """Yield the details that a custodian states otherwise than an instruction. scheme: as above."""
+    for name, stated, instructed in _pairs(details, instruction, scheme):
+        if stated is not None and instructed is not None and stated != instructed:
+            yield Discrepancy(name, _text(stated), _text(instructed))
 
 
 def with_tolerance(

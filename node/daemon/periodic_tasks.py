@@ -33,6 +33,7 @@ from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.publishing.suspension import list_outdated_nodes, update_suspension_alarms
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
+from node.pipeline.settlement.allegements import share_allegements
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
 from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
 from node.workflow.uploads.storage import delete_expired_uploads, delete_uploads
@@ -238,6 +239,7 @@ class PeriodicTasks:
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.network_state.now)
         review_replaced(connection, self._handlers.instructing)
         self._handlers.instructing.retry_held(connection, self._sp, self._today())
+        share_allegements(connection, self._handlers.network_state.now)
         update_securities_alarm(connection, self._data_folder)
         raise_silence_alarms(connection, epoch_microseconds())
         update_suspension_alarms(connection, self._handlers.network_state, self._sp)

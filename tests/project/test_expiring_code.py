@@ -19,6 +19,8 @@ EXPIRING = (
     (f"{PUBLISHING}/capabilities.py", '"guest-handover"', "0.12.0"),
     (f"{PUBLISHING}/capabilities.py", '"continuing-terms"', "0.12.0"),
     (f"{PUBLISHING}/capabilities.py", '"desk-grants"', "0.12.0"),
+    (f"{PUBLISHING}/capabilities.py", '"allegements"', "0.12.0"),
+    ("node/pipeline/settlement/allegements.py", "def share_allegements", "0.12.0"),
     ("node/core/store/reversal.py", "'suspended/*'", "0.12.0"),
     ("node/operations/upgrade/rollback.py", "It would publish a waiting withdrawal", "0.12.0"),
     ("node/pipeline/settlement/answered_conflicts.py", "def find_summary_position", "0.12.0"),

@@ -16,7 +16,7 @@ from adapters.alliance.frames import draft_frame
 from adapters.alliance.outgoing_frames import mark_duplicate
 from adapters.alliance.settings import AllianceSettings
 from adapters.file_errors import describe_read_error
-from adapters.format import Format, FormatSettings, NativeMessage, NativeStatement
+from adapters.format import AllegementReading, Format, FormatSettings, NativeMessage, NativeStatement
 from adapters.formats.iso20022 import conditions
 from adapters.formats.iso20022.format import PAYLOAD, WRAPPER, Iso20022Format
 from adapters.formats.iso20022.sample_wrapper import draft_versions, draft_wrapper
@@ -95,13 +95,15 @@ class Iso20022Settings(FormatSettings):
 
     @override
     def read_statement(self, message: NativeMessage, zone: ZoneInfo) -> NativeStatement | None:
-        """Keep a statement or allegement unread, unless it has a fault, such as a wrong signature."""
+        """Keep a statement unread, unless it has a fault, such as a wrong signature."""
         is_sound = all(one.rule is Rule.UNSUPPORTED for one in message.problems)
-        return (
-            NativeStatement()
-            if message.message.startswith(("semt.", "sese.028", "sese.029")) and is_sound
-            else None
-        )
+        return NativeStatement() if message.message.startswith("semt.") and is_sound else None
+
+    @override
+    def read_allegement(self, message: NativeMessage, zone: ZoneInfo) -> AllegementReading | None:
+        from adapters.formats.iso20022.allegements import read_iso_allegement  # noqa: PLC0415 - as below
+
+        return read_iso_allegement(message, zone)
 
     @override
     def read_answer_line(self, message: NativeMessage) -> "StatementLine":

@@ -58,6 +58,10 @@ TREES = {
     **{release: "sese.023.002.11" for _, release in EDITIONS.values()},
     "sese.031.002.09": "sese.023.002.11",
     "sese.031.001.09": "sese.023.002.11",
+    # An allegement and its ends use the types of the confirmation: see `_ALLEGEMENT_PARTS`.
+    **{f"sese.028.001.{version:02}": "sese.025.001.13" for version in range(1, 13)},
+    **{f"sese.029.001.{version:02}": "sese.025.001.13" for version in range(1, 9)},
+    **{f"semt.020.001.{version:02}": "sese.025.001.13" for version in range(1, 8)},
     "head.001.001.01": "head.001.001.02",
     "head.001.001.02": "head.001.001.02",
     "head.001.001.03": "head.001.001.04",
@@ -101,6 +105,69 @@ _RELEASE_PARTS = {
     "ReleaseReasonChoice": ["Cd Max35Text 1..1", "Prtry GenericIdentification30 1..1"],
 }
 """The part of sese.030 and sese.031 that concerns a hold."""
+
+_ALLEGEMENT_ROOTS = {
+    "sese.028": "SctiesSttlmTxAllgmtNtfctn Allegement 1..1",
+    "sese.029": "SctiesSttlmAllgmtRmvlAdvc Removal 1..1",
+    "semt.020": "SctiesMsgCxlAdvc MessageCancellation 1..1",
+}
+_OWN_ACCOUNT = ("SfkpgAcct SecuritiesAccount19 0..1", "BlckChainAdrOrWllt BlockChainAddressWallet3 0..1")
+_DATES = ("TradDt TradeDate8Choice 0..1", "SttlmDt SettlementDate17Choice 1..1")
+_MOVEMENT = ("SctiesMvmntTp ReceiveDelivery1Code 1..1", "Pmt DeliveryReceiptType2Code 1..1")
+_ALLEGEMENT_PARTS = {
+    "Allegement": [
+        "TxId Max35Text 1..1",
+        "SttlmTpAndAddtlParams AllegedType 1..1",
+        "MktInfrstrctrTxId Max35Text 0..1",
+        "TradDtls AllegedTrade 1..1",
+        "FinInstrmId SecurityIdentification19 1..1",
+        "FinInstrmAttrbts FinancialInstrumentAttributes111 0..1",
+        "QtyAndAcctDtls AllegedQuantity 1..1",
+        "SctiesFincgDtls AllegedFinancing 0..1",
+        "SttlmParams AllegedParameters 1..1",
+        "DlvrgSttlmPties SettlementParties126 0..1",
+        "RcvgSttlmPties SettlementParties126 0..1",
+        "SttlmAmt AmountAndDirection94 0..1",
+        "OthrAmts OtherAmounts46 0..1",
+        "SplmtryData SupplementaryData1 0..*",
+    ],
+    "AllegedType": [*_MOVEMENT, "CmonId Max35Text 0..1"],
+    "AllegedTrade": [
+        "TradId Max70Text 0..*",
+        "UnqTxIdr UTIIdentifier 0..1",
+        *_DATES,
+        "DealPric Price10 0..1",
+    ],
+    "AllegedQuantity": [
+        "SttlmQty FinancialInstrumentQuantity33Choice 1..1",
+        *_OWN_ACCOUNT,
+        "QtyBrkdwn QuantityBreakdown63 0..*",
+    ],
+    "AllegedFinancing": ["AcrdIntrstAmt AmountAndDirection44 0..1", "TermntnTxAmt AmountAndDirection44 0..1"],
+    "AllegedParameters": ["SctiesTxTp AllegedTransactionType 1..1"],
+    "AllegedTransactionType": ["Cd Exact4AlphaNumericText 0..1"],
+    "AllegementReference": ["TxId Max35Text 1..1", *_MOVEMENT],
+    "Removal": [
+        "AcctSvcrTxId AllegementReference 1..1",
+        "MktInfrstrctrTxId Max35Text 0..1",
+        *_OWN_ACCOUNT,
+        "TxDtls RemovedTransaction 0..1",
+        "SplmtryData SupplementaryData1 0..*",
+    ],
+    "RemovedTransaction": [
+        "FinInstrmId SecurityIdentification19 1..1",
+        *_DATES,
+        "SttlmQty Quantity51Choice 1..1",
+        "SttlmAmt AmountAndDirection94 0..1",
+    ],
+    "MessageCancellation": [
+        "Ref CancelledMessage 1..1",
+        *_OWN_ACCOUNT,
+        "SplmtryData SupplementaryData1 0..*",
+    ],
+    "CancelledMessage": ["SctiesSttlmTxAllgmtNtfctnTxId AllegementReference 0..1"],
+}
+"""The elements of sese.028, sese.029 and semt.020 that are read, and those that may hold an amount."""
 
 
 def resolve_version(message: str) -> str | None:
@@ -186,6 +253,9 @@ def load_tree(message: str) -> GroupElement:
         table["parts"]["Document"] = {"sequence": [root]}
         for name, lines in _RELEASE_PARTS.items():
             table["parts"][name] = {"choice": lines} if name.endswith("Choice") else {"sequence": lines}
+    if root := _ALLEGEMENT_ROOTS.get(message[:NAME_LENGTH]):
+        parts = {"Document": [root], **_ALLEGEMENT_PARTS}
+        table["parts"].update({name: {"sequence": lines} for name, lines in parts.items()})
     if message.startswith(("sese.020.001", "sese.023.001", "sese.030.001")):
         _widen(table, has_uti=message in WITH_UTI)
     return _Compiler(_as_reversal(table) if message.startswith("sese.026") else table).root()

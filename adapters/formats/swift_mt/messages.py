@@ -433,5 +433,32 @@ STATEMENTS: Final = {
     TRANS* {_describe_transaction(4)}
         STAT* {_STATUS}
     """,
+    "578": """
+        GENL!
+            20 C SEME!
+            23! G
+            98 ACE PREP
+            LINK*
+        TRADDET!
+            94 BHL TRAD* CLEA*
+            98 ABC SETT! TRAD
+            90 AB DEAL
+            99 A DAAC
+            35! B
+            FIA
+            22 H REDE! PAYM!
+            22 F TTCO* ?
+        FIAC!
+            36 BD SETT!
+            70 D DENC
+            95 LPR ACOW ALTE
+            97 ABD SAFE!
+            97 AE CASH
+            94 BCFL SAFE*
+            BREAK*
+        REPO
+        SETDET!
+        OTHRPRTY*
+    """,
 }
-"""Custodians' statements, which no mapping reads: see `statement_pages`. Penalties (PENA) are skipped."""
+"""Custodians' messages that no mapping reads: see `statement_pages` and `allegements`. PENA is skipped."""

@@ -12,6 +12,7 @@ from adapters.alliance.format import AllianceFormat
 from adapters.alliance.frames import draft_frame
 from adapters.alliance.settings import AllianceSettings
 from adapters.format import (
+    AllegementReading,
     ClientReject,
     Format,
     FormatSettings,
@@ -107,6 +108,12 @@ class SwiftMtSettings(FormatSettings):
         from adapters.formats.swift_mt.statement_pages import read_statement  # noqa: PLC0415 - slow to import
 
         return read_statement(message, zone)
+
+    @override
+    def read_allegement(self, message: NativeMessage, zone: "ZoneInfo") -> AllegementReading | None:
+        from adapters.formats.swift_mt.allegements import read_mt578  # noqa: PLC0415 - as above
+
+        return read_mt578(message, zone) if message.message == "MT578" else None
 
     @override
     def read_answer_line(self, message: NativeMessage) -> "StatementLine":

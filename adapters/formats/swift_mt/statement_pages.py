@@ -40,8 +40,8 @@ _READ_IN_LINE: Final = re.compile(
 )
 """The fields whose doubts make a line unreadable. A doubt about a whole field means that it occurs twice."""
 _READ_IN_PAGE: Final = re.compile(r"GENL(?:$|/(?:98STAT|97SAFE|22STBA|23)\b)")
-_KEPT: Final = re.compile(r"MT(?:508|535|538|56[4678]|578|586|9[01]0|94[012]|950)")
-"""Holdings, allegements, corporate actions and cash: none of them answers an instruction."""
+_KEPT: Final = re.compile(r"MT(?:508|535|538|56[4678]|586|9[01]0|94[012]|950)")
+"""Holdings, lists of allegements, corporate actions and cash: none of them answers an instruction."""
 _PERIOD: Final = re.compile(r"([0-9]{8})([0-9]{6})?/([0-9]{8})([0-9]{6})?")
 _DIRECTIONS: Final = {"MT544": "RECE", "MT545": "RECE", "MT546": "DELI", "MT547": "DELI"}
 _NO_BASIS: Final = Problem(

@@ -315,6 +315,7 @@ SETTINGS: Final = {
     "delayed correction/": Setting("pipeline.trade_notes.earlier_holds", destroyed=_SEPARATELY),
     "doubt/": Setting("pipeline.trade_notes.doubt_records", destroyed=_SEPARATELY),
     # Settlement.
+    "allegement/": Setting("pipeline.settlement.allegements", destroyed=_SEPARATELY),
     "due/": Setting("core.store.due_marks"),
     "held/": Setting("pipeline.settlement.holds"),
     "contradicted/": Setting("pipeline.settlement.contradictions"),

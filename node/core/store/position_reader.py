@@ -228,13 +228,17 @@ def find_cancelled_quantity(connection: sqlite3.Connection, lei: str, trade: str
     return Decimal(rows[0][0] if rows else 0)
 
 
+def list_position_keys(connection: sqlite3.Connection, lei: str, trade: str) -> list[str]:
+    """List the position keys of a firm's instructions for a trade."""
+    query = "SELECT DISTINCT position_key FROM instruction WHERE trade = ? AND institution = ?"
+    return [key for (key,) in fetch_all(connection, declare(query, "instruction", text=1), trade, lei)]
+
+
 def list_position_trades(connection: sqlite3.Connection, lei: str, trade: str) -> set[str]:
     """Return a firm's other trades with an uncancelled instruction under a position key of this trade."""
-    query = "SELECT DISTINCT position_key FROM instruction WHERE trade = ? AND institution = ?"
-    keys = declare(query, "instruction", text=1)
     others = declare(f"SELECT trade {_OTHERS} AND standing <> 'cancelled'", "instruction", text=1)
     return {
         other
-        for (key,) in fetch_all(connection, keys, trade, lei)
+        for key in list_position_keys(connection, lei, trade)
         for (other,) in fetch_all(connection, others, key, trade)
     }

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
+from adapters.clock import current_time
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
@@ -41,10 +42,11 @@ from node.pipeline.guests.records import (
     build_guest_entry,
     list_guest_changes,
 )
-from node.pipeline.publishing.capabilities import GUEST_HANDOVER, list_lacking
+from node.pipeline.publishing.capabilities import ALLEGEMENTS, GUEST_HANDOVER, list_lacking
 from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.replica.ledger_head import read_ledger_head
+from node.pipeline.settlement.allegements import list_outstanding
 from node.pipeline.settlement.decisions import build_cancelled
 from node.pipeline.settlement.dispatch_record import describe_past, encode_record
 from node.pipeline.settlement.inherited_instructions import find_inherited
@@ -53,7 +55,13 @@ from node.pipeline.settlement.instructing_range import (
     build_start_entry,
     load_instructing_range,
 )
-from node.pipeline.settlement.notes import CustodianResponseNote, HandoverInstruction, RecordedResponse
+from node.pipeline.settlement.notes import (
+    AllegementNote,
+    CustodianResponseNote,
+    HandoverInstruction,
+    RecordedResponse,
+    SettlementNote,
+)
 from node.pipeline.settlement.records import find_instruction, load_responses
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -144,7 +152,22 @@ def build_handover(
     actions = [one for firm in firms for one in user_action_grants(view, firm, keys.of_day, *days)]
     guests = _guest_grants(view, ring, lei, sp)
     # Custodian state goes first: the other SP starts instructing once it has the rest.
-    return [*instruction_grants(view, lei, keys.of_day), *documents, *guests, *secrets, *actions]
+    custodians = [
+        *instruction_grants(view, lei, keys.of_day),
+        *_allegement_grants(view, lei, sp, keys.of_day),
+    ]
+    return [*custodians, *documents, *guests, *secrets, *actions]
+
+
+def _allegement_grants(
+    view: StoreReader, lei: str, sp: str, grantee: KeyOfDay
+) -> list[KeyEntry | SealedEntry]:
+    """Build the entries that give another SP a firm's open settlement allegements, if it reads them."""
+    by_day = dict[datetime.date, list[AllegementNote]]()
+    if not list_lacking(view.connection, ALLEGEMENTS, (view.settings.sp, sp)):
+        for day, report in list_outstanding(view.connection, lei, current_time(view.zone).date()):
+            by_day.setdefault(day, []).append(AllegementNote(report=report))
+    return [one for day, notes in by_day.items() for one in _sealed(view, lei, day, [grantee(day)], notes)]
 
 
 def _guest_grants(view: StoreReader, ring: KeyRing, lei: str, sp: str) -> list[DocumentEntry]:
@@ -213,7 +236,7 @@ def _sealed(
     lei: str,
     day: datetime.date,
     readers: Sequence[MLKEM768X25519PublicKey],
-    notes: Sequence[CustodianResponseNote | HandoverInstruction],
+    notes: Sequence[SettlementNote],
 ) -> list[KeyEntry | SealedEntry]:
     _check_served(view, lei)
     network_state, sp = view.network_state, view.settings.sp

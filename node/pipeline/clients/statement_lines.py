@@ -15,6 +15,7 @@ from adapters.mapping.file import MappingFile, load_mapping
 from adapters.mapping.mapping import ZONE, MappingResult
 from adapters.statement import StatementLine, StatementPage
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem
+from canonical.settlement.allegement import SettlementAllegement
 from canonical.settlement.answer import CustodianAnswer
 from node.consortium.setup.package_data import shared_folder
 from node.pipeline.clients.client import Client
@@ -27,12 +28,16 @@ PREPARED: Final = "@prepared"  # echo key: when the custodian has prepared a sin
 
 @dataclass(frozen=True, slots=True)
 class ParsedStatement:
-    """A statement, or one of its pages, which follows its lines. page: None if its type is not read."""
+    """A statement, or one of its pages, which follows its lines. page: None if its type is not read.
+
+    allegement: set instead if the message is a settlement allegement, or its end.
+    """
 
     source: str
     message: str
     lines: int = 0
     page: StatementPage | None = None
+    allegement: SettlementAllegement | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,10 +55,14 @@ StatementItem: TypeAlias = ParsedStatement | ParsedStatementLine
 
 def parse_statement(client: Client, decoded: NativeMessage, source: str) -> list[StatementItem | DirectReply]:
     """List a statement's lines and rejections, and then the page; nothing for any other message."""
-    statement = (
-        client.format.read_statement(decoded, _get_zone(client)) if client.settings.instructions else None
-    )
-    if statement is None:
+    if not client.settings.instructions:
+        return []
+    zone = _get_zone(client)
+    if (reading := client.format.read_allegement(decoded, zone)) is not None:
+        if reading.allegement is None:
+            return [_reject(client, reading.reference, source, reading.problems)]
+        return [ParsedStatement(source, decoded.message, allegement=reading.allegement)]
+    if (statement := client.format.read_statement(decoded, zone)) is None:
         return []
     if (page := statement.page) is None:
         return [ParsedStatement(source, decoded.message)]
@@ -102,7 +111,10 @@ def reject_in_statement(
     line: StatementLine | None = None,
 ) -> DirectReply:
     """Build the rejection of a page, or of a line, which goes by its own reference if it has one."""
-    reference = (line.reference if line is not None else "") or page.reference
+    return _reject(client, (line.reference if line is not None else "") or page.reference, source, problems)
+
+
+def _reject(client: Client, reference: str, source: str, problems: Sequence[Problem]) -> DirectReply:
     shown = tuple(problems[:PROBLEMS_PER_MESSAGE_MAX])
     mapped = MappingResult((), shown, reference, None, ())
     name = next(iter(client.settings.reads.values()), "")

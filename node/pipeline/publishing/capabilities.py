@@ -35,7 +35,14 @@ DOUBTS: Final = Capability(
 GUEST_HANDOVER: Final = Capability("guest-handover", "a firm keeps its guests when it changes providers")
 CONTINUING_TERMS: Final = Capability("continuing-terms", "new terms reach the rules signed for later dates")
 DESK_GRANTS: Final = Capability("desk-grants", "a firm can grant access to its provider's desk")
-CAPABILITIES: Final[tuple[Capability, ...]] = (DOUBTS, GUEST_HANDOVER, CONTINUING_TERMS, DESK_GRANTS)
+ALLEGEMENTS: Final = Capability("allegements", "custodians' allegements outlast a restore or takeover")
+CAPABILITIES: Final[tuple[Capability, ...]] = (
+    DOUBTS,
+    GUEST_HANDOVER,
+    CONTINUING_TERMS,
+    DESK_GRANTS,
+    ALLEGEMENTS,
+)
 """The capabilities of this release. The next release deletes them, since all its members have them."""
 
 PREVIOUS_NAMES: Final = (

@@ -27,6 +27,7 @@ from node.pipeline.history import message_state, waiting_messages
 from node.pipeline.history.destroyed_messages import remember_destroyed
 from node.pipeline.inbound.client_changes import list_client_names
 from node.pipeline.publishing.standby_updates import rewind_released
+from node.pipeline.settlement.allegements import delete_allegements
 from node.pipeline.trade_notes.doubt_records import delete_doubts
 
 UNANSWERED: Final = "undelivered/destroyed/"
@@ -61,6 +62,7 @@ def purge_arrivals(connection: sqlite3.Connection, state: NetworkState, lei: str
         connection.execute(f"DROP TABLE {table}")
     for firm in set(owners.values()):
         delete_doubts(connection, day, firm)
+        delete_allegements(connection, firm, day)
     recall_highest(connection)
     rewind_released(connection)
     return not raw_table.has_unread_in(connection, clients, span)

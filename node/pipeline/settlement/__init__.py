@@ -38,6 +38,7 @@ Sending:
 
 Following an instruction:
     network_reports, custodian_responses  apply SWIFT's reports and custodians' answers
+    allegements                           keeps custodians' settlement allegements, which only the queue reads
     routine_answers                       recognises the answers that change no plan
     on_hold, silent_custodians            instructions on hold at a custodian; unanswered cancellations
     contradictions, decisions             instructions that a later SSI or message contradicts; users'

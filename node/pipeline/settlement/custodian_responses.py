@@ -49,6 +49,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.answer_pack import unpack_answers
 from node.pipeline.publishing.dispatch_batch import unpack_records
 from node.pipeline.publishing.outbox import queue_custodian
+from node.pipeline.settlement.allegements import StoredAllegement, delete_allegements, save_allegement
 from node.pipeline.settlement.attempts import clear_failed_attempt
 from node.pipeline.settlement.dispatch import restore_quantity_type
 from node.pipeline.settlement.dispatch_reader import DispatchReader, leave_to_successor
@@ -59,6 +60,7 @@ from node.pipeline.settlement.in_transit import end_transit
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
 from node.pipeline.settlement.notes import (
     NOTE,
+    AllegementNote,
     CustodianResponseNote,
     HandoverInstruction,
     RecordedResponse,
@@ -142,7 +144,7 @@ def prepare_answer(
     # Other providers get only the note, so a confirmation is judged here, by this custodian's profile.
     if answer.settled is not None:
         answer = replace(answer, settled=_with_rest(answer.settled, item.before, record.instruction.quantity))
-        sent = _as_sent(connection, record.instruction)
+        sent = restore_as_sent(connection, record.instruction)
         profile = find_profile(client.settings.profiles, sent.place)
         answer = with_tolerance(answer, sent, profile.find_tolerance(sent.net))
         # A firm's own mapping may read no details of what has settled, which leaves none to compare.
@@ -164,7 +166,9 @@ def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -
     return replace(part, remains=remains) if remains > 0 else part
 
 
-def _as_sent(connection: sqlite3.Connection, instruction: SettlementInstruction) -> SettlementInstruction:
+def restore_as_sent(
+    connection: sqlite3.Connection, instruction: SettlementInstruction
+) -> SettlementInstruction:
     """Add the quantity type, unless another provider has sent the instruction without a record."""
     if not instruction_table.is_dispatched(connection, instruction.reference):
         return instruction
@@ -216,7 +220,9 @@ class CustodianResponseHandler:
             raw = decrypt_entry(entry, secret, sp)
             notes = unpack_answers(raw) if entry.kind is EntryKind.ANSWER_PACK else [raw]
             return not all(
-                isinstance(note, CustodianResponseNote) and is_routine(connection, secret.broker, note.answer)
+                is_routine(connection, secret.broker, note.answer)
+                if isinstance(note, CustodianResponseNote)
+                else isinstance(note, AllegementNote)
                 for note in map(NOTE.validate_json, notes)
             )
         return True
@@ -272,7 +278,7 @@ class CustodianResponseHandler:
         *,
         part: int = 0,
     ) -> None:
-        """Apply a decrypted response or handover. Raises BadCiphertextError."""
+        """Apply a decrypted response, allegement or handover. Raises BadCiphertextError."""
         lei = secret.broker
         try:
             note = from_canonical_bytes(NOTE, raw)
@@ -281,6 +287,8 @@ class CustodianResponseHandler:
         match note:
             case HandoverInstruction():
                 self._apply_handover(connection, lei, note)
+            case AllegementNote():
+                save_allegement(connection, lei, StoredAllegement(secret.day, note.report))
             case CustodianResponseNote() if not _reject_late_withdrawal(connection, lei, sp, note.answer):
                 response = RecordedResponse(
                     position=position, day=secret.day, answer=note.answer, part=part or None
@@ -338,6 +346,7 @@ class CustodianResponseHandler:
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
         """Delete an institution's custodian responses of a destroyed day."""
         self._dispatches.forget(connection, lei, day)
+        delete_allegements(connection, lei, day)
         connection.execute(
             "DELETE FROM custodian_answer WHERE institution = ? AND day = ?", (lei, day.isoformat())
         )

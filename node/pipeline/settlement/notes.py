@@ -2,11 +2,12 @@
 
 import re
 from datetime import date
-from typing import Annotated, Literal
+from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field, TypeAdapter
 
 from canonical.base import Canonical
+from canonical.settlement.allegement import AllegementReport
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.identifiers import name_stand_in
 from canonical.settlement.instruction import SettlementInstruction
@@ -18,6 +19,13 @@ class CustodianResponseNote(Canonical):
 
     said: Literal["answered"] = "answered"
     answer: CustodianAnswer
+
+
+class AllegementNote(Canonical):
+    """Ledger note with a custodian's settlement allegement, or its end. It waits for ALLEGEMENTS."""
+
+    said: Literal["alleged"] = "alleged"
+    report: AllegementReport
 
 
 class RecordedResponse(Canonical):
@@ -56,9 +64,8 @@ class InstructingNotice(Canonical):
 
 
 BEGUN = TypeAdapter(InstructingNotice)
-NOTE: TypeAdapter[CustodianResponseNote | HandoverInstruction] = TypeAdapter(
-    Annotated[CustodianResponseNote | HandoverInstruction, Field(discriminator="said")]
-)
+SettlementNote: TypeAlias = CustodianResponseNote | HandoverInstruction | AllegementNote
+NOTE: TypeAdapter[SettlementNote] = TypeAdapter(Annotated[SettlementNote, Field(discriminator="said")])
 
 
 def name_reversal(instruction: str, number: int) -> str:

@@ -18,10 +18,11 @@ from zoneinfo import ZoneInfo
 import structlog
 
 from adapters.bounded_problem import build_problem
-from adapters.clock import current_time
+from adapters.clock import current_time, epoch_microseconds
 from adapters.statement import NO_REFERENCE, StatementLine
 from canonical.amounts import plain
 from canonical.problems import Problem, Rule
+from canonical.settlement.allegement import AllegementReport, SettlementAllegement
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.cancellation_reasons import reports_replacement
 from canonical.settlement.identifiers import cancellation_reference
@@ -37,8 +38,10 @@ from node.pipeline.clients.statement_lines import (
     ParsedStatementLine,
     reject_in_statement,
 )
+from node.pipeline.funds.custodians import BIC_OF_BANK
 from node.pipeline.history.message_state import MessageState, record_message
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.settlement.allegements import StoredAllegement, receive_allegement
 from node.pipeline.settlement.custodian_responses import (
     check_cancelled_terms,
     find_own_instruction,
@@ -97,6 +100,8 @@ class StatementProcessor:
         """Process a line, or the page after its lines; return the rejection of a line that is unreadable."""
         records = StatementRecords(connection, client.name, raw)
         if isinstance(item, ParsedStatement):
+            if item.allegement is not None:
+                self._take_allegement(connection, client, item.allegement)
             self._record_page(records, client, item)
             return None
         page = item.page
@@ -162,6 +167,16 @@ class StatementProcessor:
         if _OWN_FORM.fullmatch(reference) or (reference and find_instruction(connection, reference)):
             return Problem(field="about", value=reference, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
         return None
+
+    def _take_allegement(
+        self, connection: sqlite3.Connection, client: Client, allegement: SettlementAllegement
+    ) -> None:
+        sender = (client.settings.bic or "")[:BIC_OF_BANK] or client.name
+        report = AllegementReport(
+            custodian=client.name, sender=sender, received=epoch_microseconds(), allegement=allegement
+        )
+        received = StoredAllegement(current_time(self._get_zone()).date(), report)
+        receive_allegement(connection, self._parser().directory.state.now, client.institution.lei, received)
 
     def _record_page(self, records: StatementRecords, client: Client, item: ParsedStatement) -> None:
         if item.page is not None and item.page.has_postings and client.settings.statements_only:

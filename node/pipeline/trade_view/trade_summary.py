@@ -6,7 +6,7 @@ halves (what each side has sent), and has the id of the earlier one.
 
 import json
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from decimal import Decimal
@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts import WITHOUT_SETTLEMENT_DETAILS
-from canonical.contracts.facade import Half, Trade, Values, block_values, trade_key
+from canonical.contracts.facade import Half, Trade, Values, block_values, half_key, relationship, trade_key
 from canonical.message import Role
 from canonical.result import BlockState, Result, TradeStatus
 from canonical.trade import BondTerms, Side
@@ -40,6 +40,17 @@ OPEN = (
 _DECIDED = (
     "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
 )
+# It reads the matching's index by economics, as node.pipeline.history.sides does. The lists by price, whose
+# keys have "@", only repeat the others.
+_IN_SECURITY = """
+    SELECT DISTINCT IIF((other.value ->> 'opened', other.value ->> 'id')
+        < (side.value ->> 'opened', side.value ->> 'id'), other.value, side.value) ->> 'id'
+    FROM json_each(?1) AS prefix CROSS JOIN state AS list CROSS JOIN json_each(list.value, '$.cards') AS card
+    CROSS JOIN state AS side LEFT JOIN state AS other ON other.key = ?2 || (side.value ->> 'other')
+    WHERE list.key > prefix.value || ?3 AND list.key < prefix.value || ?4 || '0' AND NOT instr(list.key, '@')
+    AND side.key = ?2 || substr(card.value, 1, instr(card.value || char(10), char(10)) - 1)
+    AND (side.value ->> '$.terms.trade_date' = ?5 OR side.value ->> '$.terms.settlement_date' = ?6)
+"""
 _UNMATCHED = TradeProgress(TradeStatus.UNMATCHED, None, 0, 0)
 
 
@@ -115,6 +126,22 @@ def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = 
 def read_trades(connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]]) -> list[TradeView]:
     """Read many trades at once as they were released, each given by its halves."""
     return _summarize_all(connection, trades, read_progress(connection, (halves[0].id for halves in trades)))
+
+
+def list_trades_in_security(
+    connection: sqlite3.Connection,
+    pairs: Iterable[tuple[str, str]],
+    code: str,
+    span: tuple[date, date],
+    dates: tuple[date | None, date | None],
+) -> list[str]:
+    """List the ids of the unarchived trades in a security between some brokers and investors.
+
+    span: the first and last trade date. dates: a trade date and a settlement date, of which a side has one.
+    """
+    prefixes = [f"economics/{relationship(*pair)}/{side}/{code}/" for pair in pairs for side in Side]
+    values = json.dumps(prefixes), half_key(""), *map(str, (*span, *dates))
+    return [name for (name,) in fetch_all(connection, declare(_IN_SECURITY, "state"), *values)]
 
 
 def list_trade_names(connection: sqlite3.Connection, trade: TradeSummary) -> set[str]:

@@ -39,6 +39,7 @@ The work queue:
     settlement_items, unsettled_items     instructions that are held, failing or overdue
     position_items, conflict_items        questions that hold a trade; contradictions of a firm's own message
     ssi_items, statement_items            instructions that new SSIs contradict; lines that may settle twice
+    allegement_items, allegement_funds    custodians' settlement allegements, and the funds that fit them
     revision_items, relationship_items    trades that corrected rules would change; proposed or ended
                                           relationships
     assignments, dismissals               items that a user has assigned or dismissed

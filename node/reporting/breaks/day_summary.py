@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
+from node.reporting.breaks.allegement_items import ALLEGEMENT_GROUP
 from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import group_breaks, suggest_correction
@@ -154,6 +155,8 @@ def _list_other_items(queue: WorkQueue | None, rejected: Iterable[RejectionSumma
 
 def _is_named(item: QueueItem, failing: Collection[str]) -> bool:
     """Return whether the breaks, rejections or settlement exceptions of its own day name an item."""
+    if item.group.startswith(ALLEGEMENT_GROUP):
+        return False
     if item.trade is None:
         return item.cause is QueueCause.REJECTED or (
             item.cause is QueueCause.SETTLEMENT and item.reference != NO_NAME

@@ -76,14 +76,12 @@ class QueueItemBuilder:
         """Build an item about a trade. due_by_cut_off: as in `find_deadline`."""
         clock = self._clock(trade.isin, trade.trade_date, trade.market_country)
         deadline = self.find_deadline(trade, cause, due_by_cut_off=due_by_cut_off)
-        references = (trade.broker_references, trade.investor_references)
-        own, theirs = references if trade.broker == self.institution else references[::-1]
         amount = gross_amount(trade)
         found = {
             "key": trade.id,
             "firm": self.institution,
             "group": cause.value,
-            "reference": next(iter((*own, *theirs)), trade.id),
+            "reference": self.name_trade(trade),
             "day": trade.trade_date,
             "trade": self._describe(trade, clock),
             "amount": amount,
@@ -127,6 +125,12 @@ class QueueItemBuilder:
         deadline = fields.pop("deadline", clock.moment(day, END_OF_DAY)).astimezone(UTC)
         found: dict[str, Any] = {"firm": self.institution, "group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
+
+    def name_trade(self, trade: IndexedTrade) -> str:
+        """Return the firm's reference of a trade, or else the counterparty's."""
+        references = (trade.broker_references, trade.investor_references)
+        own, theirs = references if trade.broker == self.institution else references[::-1]
+        return next(iter((*own, *theirs)), trade.id)
 
     def name_security(self, isin: str) -> Words:
         """Return the label of a security."""

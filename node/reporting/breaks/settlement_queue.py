@@ -4,6 +4,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from node.core.store.instruction_table import list_undelivered_trades
+from node.reporting.breaks.allegement_items import AllegementItems
 from node.reporting.breaks.conflict_items import ConflictItems, list_trade_items
 from node.reporting.breaks.dismissals import drop_dismissed
 from node.reporting.breaks.models import WaitsFor
@@ -36,12 +37,13 @@ class SettlementQueue:
 
     def __init__(self) -> None:
         self.is_complete = True
+        self._allegements = AllegementItems()
         self._conflicts = ConflictItems()
         self._exceptions = ExceptionItems()
         self._unsettled = UnsettledItems()
 
     def list_items(self, builder: QueueItemBuilder, failing: Sequence[IndexedTrade]) -> list[QueueItem]:
-        """List the items of all trades. failing: those that the trade index marks."""
+        """List the items of all trades, and allegements without one. failing: as the trade index marks."""
         held = list_held_elsewhere(builder.view, builder.institution, builder.at.date())
         trades = {one.id: one for one in (*failing, *held)}
         return self._collect(builder, self._conflicts.list_items(builder), [*trades.values()], "")
@@ -76,6 +78,7 @@ class SettlementQueue:
             *(one for one in list_manual_items(builder, only) if one.trade and one.trade.id not in disputed),
             *list_delay_items(builder, only),
             *list_undelivered_items(builder, undelivered[:UNDELIVERED_MAX]),
+            *self._allegements.list_items(builder, only),
         )
         return _drop_further_waits(drop_dismissed(connection, lei, found))
 
@@ -87,7 +90,7 @@ def list_settlement_problems(
     failing = [trade for trade in index.list_all_failing(lei) if days.first <= trade.trade_date <= days.last]
     items = SettlementQueue().list_items(QueueItemBuilder(view, lei, at), failing)
     problems = (item for item in items if item.waits_for is WaitsFor.US or item.group != SENDING_GROUP)
-    return [item for item in problems if days.first <= item.day <= days.last]
+    return [item for item in problems if item.trade and days.first <= item.day <= days.last]
 
 
 def _drop_further_waits(items: Sequence[QueueItem]) -> list[QueueItem]:

@@ -458,11 +458,11 @@ async def test_other_statements_are_kept_without_an_alarm(bank: Bank):
     [empty] = write_mt537(bank.header(24), [])
     penalty = f":16R:PENA\r\n:16R:RELTRAN\r\n:20C::RELA//{bank.reference}\r\n:16S:RELTRAN\r\n:16S:PENA\r\n-}}"
     penalties = empty.replace(b"STST//TRAN", b"STST//PENA").replace(b"-}", penalty.encode())
-    others = [empty.replace(b"{2:O537", b"{2:O%d" % number) for number in (535, 538, 564, 578, 586)]
+    others = [empty.replace(b"{2:O537", b"{2:O%d" % number) for number in (535, 538, 564, 586)]
     others.append(empty.replace(b"O537", b"O950").partition(b":16R")[0] + b":20:S1\r\n:25:123\r\n-}")
     assert (await bank.send(penalties, *others), bank.rejections) == (0, [])
     kept = bank.node.rows("""SELECT echo ->> '$."@message"' FROM submission WHERE client = 'custodian'""")
-    assert sorted(kept) == [(f"MT{one}",) for one in (535, 537, 538, 564, 578, 586, 950)]
+    assert sorted(kept) == [(f"MT{one}",) for one in (535, 537, 538, 564, 586, 950)]
     await bank.send(empty.replace(b"{2:O537", b"{2:O599"))
     assert bank.has_alarm()
 
