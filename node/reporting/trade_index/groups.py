@@ -24,7 +24,8 @@ _ROWS_OF_HALVES = """
 """
 _OPEN_HALVES = f"""
     SELECT id, other FROM trade JOIN shown USING (number)
-    WHERE trade_date <= ? AND status IN ({", ".join(repr(one.value) for one in OPEN)})
+    WHERE trade_date <= ?1 AND status IN ({", ".join(repr(one.value) for one in OPEN)})
+    AND relationship IN (SELECT relationship FROM relationship WHERE ?2 IN ('', broker, investor))
 """  # noqa: S608 - constants, as in the partial index
 
 Row = tuple[Any, ...]
@@ -55,9 +56,10 @@ def read_groups(
     ]
 
 
-def list_open_halves(index: sqlite3.Connection) -> list[str]:
-    """List the halves of all trades that the index shows as open."""
-    return [name for row in fetch_all(index, _OPEN_HALVES, date.max.toordinal()) for name in row if name]
+def list_open_halves(index: sqlite3.Connection, institution: str = "") -> list[str]:
+    """List the halves of the trades that the index shows as open: those of one institution, or all."""
+    rows = fetch_all(index, _OPEN_HALVES, date.max.toordinal(), institution)
+    return [name for row in rows for name in row if name]
 
 
 def _connect(

@@ -249,10 +249,11 @@ class TradeIndex:
                 (trade_from_row(row[:-1]), row[-1]) for row in fetch_all(index, query, institution, *values)
             ]
 
-    def list_open_halves(self) -> set[str]:
-        """Return the ids of both halves of all institutions' open trades, and of some that just closed."""
+    def list_open_halves(self, institution: str) -> set[str]:
+        """Return the ids of both halves of an institution's open trades, and of some that just changed."""
         with self._file.open() as index:
-            return {*list_open_halves(index), *(self._news.list_shown_halves() if self._news else ())}
+            pending = self._news.list_shown_halves() if self._news else ()
+            return {*list_open_halves(index, institution), *pending}
 
     def load_checkpoint(self, name: str) -> str | None:
         """Return what `save_checkpoint` stored; None if the index was rebuilt since."""
@@ -357,7 +358,10 @@ class TradeIndex:
         with self._file.open() as index:
             trades = f"SELECT {select_columns(find_role(index, institution))} FROM {_TABLES}"  # noqa: S608 - constants
         query = f"{trades} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: use the date index
-        rows, known = self._rows(query, institution, day.toordinal()), self._known.pop(where, {})
+        rows, known = (
+            self._rows(query, institution, day.toordinal()),
+            self._known.pop(where, {}),
+        )
         found = {row: known.get(row) or trade_from_row(row) for row in rows}
         if len(found) <= KEPT_MAX:
             self._known[where] = found

@@ -84,7 +84,7 @@ class WorkQueueReader:
         rejected = track_rejections(view, index, institution, self._facts.rejections, seconds_max)
         with index.with_pending(view, seconds_max) as progress:
             listed, failing = index.list_open(institution), index.list_all_failing(institution)
-            halves = index.list_open_halves()
+            halves = index.list_open_halves(institution)
         if listed != self._listed:  # the reader of facts recognises an unchanged list by its identity
             self._listed = listed
         builder = QueueItemBuilder(view, institution, at)
