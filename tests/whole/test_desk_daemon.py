@@ -31,6 +31,7 @@ def test_a_signed_grant_opens_one_firm_to_a_desk_users_token_until_the_firm_ends
         paths = (f"/firms/{MANAGER}/v1/trades", f"/firms/{BROKER}/v1/trades")
         assert [kato.get(one).status for one in paths] == [200, 403]
         assert [kato.get(one).status for one in ("/v1/trades", "/v1/answers", "/v1/events")] == [403] * 3
+        assert kato.get(f"/firms/{MANAGER}/v1/cash.csv").status == 200
         assert kato.ask("POST", "/v1/submissions", b"{}").status == 403
         assert [node.broker.get(one).status for one in (*paths, "/v1/desk/queue")] == [404] * 3
 

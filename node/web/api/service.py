@@ -109,7 +109,7 @@ def build_routes(backend: ApiBackend, query_seconds: float) -> Iterator[Route]:
             seconds += EXPORT_SECONDS if one.is_export else 0
             route = Route(one.method, one.path, handler, size, is_open=one.right is None, seconds_max=seconds)
             yield route
-            if one.right in (Permission.TRADES, Permission.INSTITUTION):
+            if one.right not in (None, Permission.OWN, Permission.DESK):
                 yield replace(route, path=FIRM_PATH + one.path)
     client = cache((shared_folder("client") / "yakujo_client.py").read_bytes)
     yield _document_route("/v1/openapi.json", openapi_bytes, JSON, {})

@@ -127,9 +127,13 @@ def write_mail(
 def write_post(
     digest: NoticeDigest, told: Collection[str], say: Translator, zone: ZoneInfo, link: str
 ) -> str:
-    """Return the JSON for a firm's webhook. Chats read markup in `text`, so the firm's name is not in it."""
+    """Return the JSON for a firm's webhook. A chat reads markup in `text`, so that has no name's symbols."""
     [(firm, causes)] = digest.count_causes().items()
-    lines = [f"Yakujo: {_summarize(digest, told, say)}", *(_describe(one, say, zone) for one in causes)]
+    name = _one_line("".join(one if one.isalnum() else " " for one in digest.firms[firm]))
+    lines = [
+        f"Yakujo, {name}: {_summarize(digest, told, say)}",
+        *(_describe(one, say, zone) for one in causes),
+    ]
     content: Mapping[str, object] = {
         "text": "\n".join([*lines, say("notice_times", place=say.place(zone.key)), link]),
         "firm": digest.firms[firm],

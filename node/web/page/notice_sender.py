@@ -226,11 +226,12 @@ class NoticeSender:
 
     def _find_recipient(self, name: str, subscription: Subscription) -> _Recipient:
         """Return a subscription's progress. A new address has been told nothing."""
+        nothing = _LastNotice(address=subscription.address)
         if (known := self._recipients.get(name)) is None:
+            known = _Recipient(nothing, failure=load_notice_failures(self._data_folder).get(name, ""))
             with suppress(FileNotFoundError, ValidationError):  # one notice is then repeated
-                known = _Recipient(_LastNotice.model_validate_json((self._folder / name).read_bytes()))
-        is_same = known is not None and known.last.address == subscription.address
-        return known if known and is_same else _Recipient(_LastNotice(address=subscription.address))
+                known.last = _LastNotice.model_validate_json((self._folder / name).read_bytes())
+        return known if known.last.address == subscription.address else _Recipient(nothing)
 
     def _save(self, name: str, last: _LastNotice) -> None:
         self._recipients[name].last = last  # first, so that a full disk repeats nothing

@@ -25,6 +25,7 @@ from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult
+from node.workflow.action_handlers.both_sides import SideCheck
 from node.workflow.action_handlers.protocol import ActionStatus
 from node.workflow.uploads.changes import Outcome
 from node.workflow.uploads.correction_preview import CorrectionPreview, preview_any_upload, read_request
@@ -148,6 +149,8 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
     )
     if not page.preview.can_be_sent:
         return view
+    if await sources.ask(lambda store, _: SideCheck(store, reader.person).bars_upload(page.preview)):
+        view = replace(view, values={**view.values, "sent": ActionStatus.BOTH_SIDES})
     request = {"list": name, "told": page.preview.form.answers, "seen": page.preview.digest}
     return replace(view, previews={"upload": ("list", request)})
 

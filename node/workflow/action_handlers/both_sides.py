@@ -7,12 +7,12 @@ and do not. A sponsor acts for its guest by design, under the two-person rule.
 
 from collections.abc import Iterable, Iterator
 from datetime import timedelta
-from functools import cached_property
 from typing import Final
 
-from adapters.clock import current_time
+from adapters.clock import current_time, epoch_microseconds
 from canonical.guest_ids import is_guest_id
-from node.core.base.identity import is_desk_login, is_same_person, own_login
+from node.core.base.identity import build_desk_login, is_desk_login, is_same_person, own_login
+from node.pipeline.clients.people_changes import ChangeState
 from node.pipeline.clients.people_records import PeopleAction
 from node.pipeline.clients.staff import parse_staff_messages
 from node.pipeline.clients.stored_upload import unpack_upload
@@ -40,6 +40,7 @@ from node.workflow.uploads.preview import Preview
 from node.workflow.users.roster import get_roster
 from node.workflow.users.user import User
 
+_RECENT: Final = DAYS_BACK * 86_400_000_000  # microseconds
 _SENDING: Final = (UserActionKind.ACTED, UserActionKind.PROPOSED, UserActionKind.APPROVED)
 
 
@@ -49,7 +50,7 @@ class SideCheck:
     def __init__(self, view: StoreReader, person: User) -> None:
         self._view, self._person, self._firm = view, person, person.rights.institution
         self._roster = get_roster(view.settings.data_folder)
-        self._recent = dict[str, list[UserAction]]()
+        self._served, self._recent = dict[str, bool](), dict[str, list[UserAction]]()
 
     def bars_trade(self, trade: str, partner: str = "") -> bool:
         """Return whether the user may not act on a trade. partner: the one that the action pairs it with."""
@@ -79,18 +80,32 @@ class SideCheck:
             groups = [parse_staff_messages(one.messages) for one in (head.trades if head else ())]
         named = {party.lei for group in groups for one in group for party in (one.broker, one.investor)}
         if not named:  # only the store can complete a corrected message, so it may be for any counterparty
-            firms = self._view.network_state.now.by_lei
-            named = {lei for lei in self._served if firms[lei].role is not firms[self._firm].role}
+            named = {
+                lei for pair in self._view.network_state.now.first_rules if self._firm in pair for lei in pair
+            }
         others = (lei for lei in named if lei and lei != self._firm and self._may_share_staff(lei))
-        return any(self.serves(lei) or self._list_recent(lei) for lei in others)
+        return any(map(self.serves, others))
 
-    def serves(self, lei: str) -> bool:
-        """Return whether the user is a desk user to whom another firm has granted roles too."""
-        return lei != self._firm and lei in self._served
-
-    @cached_property
-    def _served(self) -> frozenset[str]:
-        return frozenset(self._roster.list_desk_firms(own_login(self._person.name)))
+    def serves(self, other: str) -> bool:
+        """Return whether the user can read another firm's trades under any login, or lately could."""
+        if other not in self._served:
+            since, changes = epoch_microseconds() - _RECENT, self._roster.list_changes(other)
+            ended = (
+                one.proposal
+                for one in changes
+                if one.state is ChangeState.DONE and one.proposal.by.at > since
+            )
+            people = [(one.name, one.full_name) for one in self._roster.list_colleagues(other).values()]
+            people += [
+                (
+                    build_desk_login(one.name, other) if one.action is PeopleAction.REVOKE else one.name,
+                    one.full_name,
+                )
+                for one in ended
+                if one.action in (PeopleAction.REVOKE, PeopleAction.REMOVE)
+            ]
+            self._served[other] = other != self._firm and any(self._is_user(*one) for one in people)
+        return self._served[other]
 
     def _may_share_staff(self, other: str) -> bool:
         """Return whether anybody at this node can have worked for both firms."""
@@ -99,26 +114,24 @@ class SideCheck:
         actions = (one.proposal.action for one in self._roster.list_changes(other))
         return is_desk_login(self._person.name) or PeopleAction.GRANT in actions
 
-    def _is_own(self, action: UserAction) -> bool:
-        """Return whether an action for the counterparty is the user's. Two firms may employ namesakes."""
+    def _is_user(self, login: str, full_name: str) -> bool:
+        """Return whether the counterparty's user is this one. Without a desk, two firms may have namesakes."""
         person = self._person
-        return (
-            (is_desk_login(action.person) or is_desk_login(person.name))
-            and action.did in _SENDING
-            and action.act not in (ASSIGN, DISMISS)
-            and is_same_person(
-                (own_login(person.name), person.full_name), (own_login(action.person), action.full_name)
-            )
+        return (is_desk_login(login) or is_desk_login(person.name)) and is_same_person(
+            (own_login(person.name), person.full_name), (own_login(login), full_name)
         )
 
+    def _is_own(self, action: UserAction) -> bool:
+        is_sending = action.did in _SENDING and action.act not in (ASSIGN, DISMISS)
+        return is_sending and self._is_user(action.person, action.full_name)
+
     def _list_recent(self, other: str) -> list[UserAction]:
-        """List the user's last days' actions for a counterparty, which are read only if it knows the user."""
+        """List the user's actions for a counterparty in the last days."""
         if other not in self._recent:
-            staff = (one.person for one in self._roster.list_staff(other))
-            known = (*staff, *(one.proposal for one in self._roster.list_changes(other)))
-            is_known = is_same_person([self._person.full_name], (one.full_name for one in known))
             first = current_time(self._view.zone).date() - timedelta(days=DAYS_BACK)
-            actions = iter_user_actions(self._view.connection, other, first=first) if is_known else ()
+            actions = (
+                iter_user_actions(self._view.connection, other, first=first) if self.serves(other) else ()
+            )
             self._recent[other] = [one.action for one in actions if self._is_own(one.action)]
         return self._recent[other]
 

@@ -12,6 +12,8 @@ from scenes.page.page_forms import previewed
 from scenes.page.page_users import let_in, person
 from scenes.page.served_firms import PEOPLE, SONY, Provider, provider
 
+from node.workflow.action_handlers import both_sides
+
 ACCEPT, CANCEL, BARRED = "Accept these figures", "Cancel this trade", "A colleague has to act on this trade."
 
 
@@ -45,6 +47,7 @@ async def upload(sp: Provider, name: str, firm: str, reference: str, **changes: 
     assert '/now"' in text, " ".join(re.sub("<[^>]*>", " ", text.partition("<main")[2]).split())
     [(path, seen)] = re.findall(r'action="(/send/[^"]+/now)".*?name="seen" value="(\w+)"', text, re.DOTALL)
     to = (await browser.post(sp.prefix(name, firm) + path, seen=seen)).to
+    assert ("never acts for both sides" in text) is to.endswith("both_sides"), "the preview says so"
     await sp.settled()
     return to.rpartition("sent=")[2]
 
@@ -65,7 +68,7 @@ async def test_whoever_asks_to_cancel_cannot_consent_for_the_counterparty(sp: Pr
     assert await sp.press("kato", consent) == "both_sides"
     kato, trade = await sp.user("kato"), consent[0].split("/")[-2]
     review = await kato.post(f"/firms/{INVESTOR}/bulk", action="consent", trade=trade)
-    assert "You also work for the counterparty" in review.text
+    assert "You work or have worked for the counterparty" in review.text
     sent = await kato.post(f"/firms/{INVESTOR}/bulk/send", action="consent", chosen=f"{trade}.{consent[1]}")
     assert "skipped=1" in sent.to
     body, names = json.dumps({"act": consent[1]}).encode(), {"firm": INVESTOR, "name": trade}
@@ -115,7 +118,9 @@ async def test_a_second_login_does_not_help_and_two_firms_may_employ_namesakes(s
     assert await sp.press("twin.i", theirs) == status
 
 
-async def test_whoever_can_read_withheld_amounts_does_not_act_for_the_side_that_may_not(sp: Provider):
+async def test_whoever_can_read_withheld_amounts_does_not_act_for_the_side_that_may_not(
+    sp: Provider, monkeypatch
+):
     await sp.node.arrives("broker", report("T1-B", order="T1"))
     await sp.settled()
     assert "56,910<" in await show(sp, "kato", BROKER, "T1-B")
@@ -138,7 +143,25 @@ async def test_whoever_can_read_withheld_amounts_does_not_act_for_the_side_that_
     assert "answered=both_sides" in (await kato.post(f"{place}/answer", approves="Y")).to
     assert "one person never acts for both sides" in (await kato.get(f"{place}?answered=both_sides")).text
     await sp.revoke(BROKER, "lee")
-    assert "answered=done" in (await (await sp.user("lee")).post(f"{place}/answer", approves="Y")).to
+    lee = await sp.user("lee")
+    assert "answered=both_sides" in (await lee.post(f"{place}/answer", approves="Y")).to, "lee has read them"
+    monkeypatch.setattr(both_sides, "_RECENT", 0)
+    assert "answered=done" in (await lee.post(f"{place}/answer", approves="Y")).to
+
+
+@pytest.mark.parametrize(
+    ("reader", "actor", "is_barred"),
+    [("twin.b", "kato", True), ("lee", "twin.i", True), ("twin.b", "twin.i", False), ("", "kato", False)],
+)
+async def test_a_second_login_at_the_counterparty_reads_its_amounts_too(tmp_path, reader, actor, is_barred):
+    async with provider(tmp_path, agreeing={"own_figures_first": True}) as sp:
+        await sp.grant(INVESTOR)
+        await sp.grant(BROKER, roles="look", users="lee")
+        name = {"kato": "KATO, Mei", "lee": "Sam Lee"}.get("lee" if reader == "lee" else actor, "Twin")
+        twins = (person("twin.b", BROKER), person("twin.i", INVESTOR, "act"))
+        named = (one.model_copy(update={"full_name": name}) for one in twins if one.name in (reader, actor))
+        let_in(sp.node.folder, *PEOPLE, *named)
+        assert await upload(sp, actor, INVESTOR, "T1-M") == ("both_sides" if is_barred else "done")
 
 
 async def test_an_upload_from_before_the_second_grant_counts(tmp_path):
@@ -172,3 +195,17 @@ async def test_an_action_on_one_unpaired_side_bars_the_sides_that_could_join_it(
         assert await sp.press("kato", (await sp.buttons("kato", INVESTOR, "T2-M"))[CANCEL]) == "proposed"
         assert await sp.buttons("kato", BROKER, "T1-B") == {}
         assert CANCEL in await sp.buttons("kato", BROKER, "T3-B"), "it is in another security"
+
+
+async def test_whoever_serves_both_firms_signs_no_rules_between_them(sp: Provider):
+    rules = {
+        "broker": BROKER,
+        "investor": INVESTOR,
+        "version": 2,
+        "from_trade_date": "2099-01-05",
+        "rules": {},
+    }
+    what = {"document": json.dumps(rules)}
+    for login, is_barred in ((f"kato serving {INVESTOR}", True), ("tanaka.i", False)):
+        _, more = await sp.node.desk.handle_as(sp.roster.find_user(login), "sign rules", what)
+        assert ("worked for both firms" in more["reason"]) is is_barred, more

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 from aiohttp import web
@@ -21,7 +22,10 @@ from scenes.peers.mail_server import mail_server
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.notice_alarm import check_user_notices
+from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.web.page.notice_digest import NoticeDigest, NoticeTask, write_post
 from node.web.page.notice_sender import NoticeSender
+from node.web.page.renderer import get_translator
 
 AFTERNOON = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)  # the trades are due at 23:59:59 in Tokyo, 14:59:59 UTC
 PATH, DOWN = "/settings/notices", {b"greeting": b"421 down"}
@@ -121,7 +125,9 @@ async def test_an_outage_a_restart_and_a_takeover_lose_nothing_and_flood_nobody(
     assert await outside.count(30) == {}
     await sp.trade(INVESTOR, "T2")
     outside.restart()
-    assert await outside.count(30) == {}
+    await outside.wait(1)
+    assert check_user_notices(sp.node.folder), "a restart has delivered nothing"
+    assert await outside.count(29) == {}
     assert "421 down" in str(check_user_notices(sp.node.folder)["user notice/failed"])
     assert "could not be delivered" in (await (await sp.user("tanaka.i")).get(PATH)).text
 
@@ -205,8 +211,8 @@ async def test_a_firms_webhook_needs_an_administrator_and_the_operators_consent(
     deadline = "2026-11-20T14:59:59+00:00"
     assert (post["lei"], post["firm"], post["new"]) == (BROKER, "Broker", 2)
     assert post["causes"] == [{"cause": "charges", "count": 2, "deadline": deadline}]
-    assert not re.search("Broker|Investor", post["text"])
-    assert not re.search("Toyota|7203|JP36|T1-|50,?000|56,?910", json.dumps(post))
+    assert post["text"].startswith("Yakujo, Broker: Open items: 2. New: 2.")
+    assert not re.search("Investor|Toyota|7203|JP36|T1-|50,?000|56,?910", json.dumps(post))
 
     sp.sources.settings = sp.sources.settings.model_copy(update={"page": PageSettings(port=sp.page.port)})
     outside.restart()
@@ -239,3 +245,11 @@ async def test_users_text_stays_out_of_the_headers(outside: Outside):
     assert (await tanaka.post(PATH, end="Y")).status == 303
     await sp.trade(INVESTOR, "T2", day="19")
     assert await outside.count(20) == {}
+
+
+def test_a_firms_name_is_no_markup_in_a_chat():
+    item = QueueItem.model_construct(firm=BROKER, key="1", cause=QueueCause.PRICE, deadline=AFTERNOON)
+    name, digest = "<!channel> @all *A&B* [x](http://y)", NoticeDigest()
+    digest.add(WorkQueue.model_construct(institution=name), [NoticeTask(item, "topic", "")])
+    post = json.loads(write_post(digest, (), get_translator("en"), ZoneInfo("Asia/Tokyo"), "http://page/"))
+    assert (post["text"].partition(":")[0], post["firm"]) == ("Yakujo, channel all A B x http y", name)
