@@ -27,6 +27,7 @@ KEY_TERMS: Final = frozenset(
 )
 BIC_OF_FIRM: Final = 4  # the characters that all of a group's BICs share
 _OF_ANOTHER_TRADE: Final = frozenset(("direction", "account", "quantity"))
+_CHARGES_MAX: Final = Decimal("0.02")  # of the amount; wrong charges or rounding explain no more
 _TRADE: Final = "TRAD"  # the only type of transaction that the node instructs
 _OPPOSITE: Final = {Movement.RECEIVE: Movement.DELIVER, Movement.DELIVER: Movement.RECEIVE}
 
@@ -68,8 +69,19 @@ class AllegedFund:
 
     @property
     def doubts(self) -> int:
-        """The number of reasons to think that the allegement is about another fund."""
-        return len(self.fields & KEY_TERMS) + (self.state in _UNLIKELY)
+        """The weight of the reasons to think that the allegement is about another fund.
+
+        Another quantity counts twice: most of a day's trades in a security differ in nothing else.
+        """
+        return len(self.fields & KEY_TERMS) + ("quantity" in self.fields) + (self.state in _UNLIKELY)
+
+    @property
+    def may_be_another_trade(self) -> bool:
+        """Whether the counterparty may have instructed the allegement beside this fund, and not for it."""
+        amounts = (one for one in self.differences if one.field == "amount")
+        return not self.is_named and (
+            bool(self.fields & _OF_ANOTHER_TRADE) or any(map(_is_far_apart, amounts))
+        )
 
 
 class FundTerms(NamedTuple):
@@ -189,7 +201,7 @@ def is_fitting(allegement: SettlementAllegement, fund: AllegedFund) -> bool:
 def list_matches(funds: Iterable[AllegedFund]) -> list[AllegedFund]:
     """List the matched funds whose instruction can have matched the alleged one, the earliest first."""
     matched = (one for one in funds if one.state is FundState.MATCHED)
-    found = [one for one in matched if one.is_named or not one.fields & _OF_ANOTHER_TRADE]
+    found = [one for one in matched if not one.may_be_another_trade]
     return sorted(found, key=lambda one: one.matched.format() if one.matched else "")
 
 
@@ -206,7 +218,13 @@ def select_ties(
     have ended another allegement. is_excluded: by `OwnBusiness`.
     """
     funds = [one for one in funds if one.is_named] or funds
-    fitting = [one for one in funds if one.state is not FundState.MATCHED]
+    # A fund that needs no item must not hide what may be another trade.
+    fitting = [
+        one
+        for one in funds
+        if one.state is not FundState.MATCHED
+        and not (one.state is FundState.MANUAL and one.may_be_another_trade)
+    ]
     moments = list(times)
     for one in list_matches(funds):
         is_later = all(one.matched and time.compare(one.matched) is Order.LATER for time in moments)
@@ -214,13 +232,20 @@ def select_ties(
     if is_excluded:
         fitting = [one for one in fitting if one.is_named or _is_mislabelled(one)]
     best = _select_best(fitting)
+    if best[1:] and all("quantity" in one.fields and not one.is_named for one in best):
+        return []  # the firm has traded this security that day, but nothing points to one of the trades
     # Of equal instructions, the counterparty's can be waiting only for one that has not matched.
     return [one for one in best if one.state is not FundState.MATCHED] or best[:1]
 
 
+def _is_far_apart(amounts: Discrepancy) -> bool:
+    (alleged, currency), (own, own_currency) = amounts.confirmed.split(), amounts.instructed.split()
+    return currency != own_currency or abs(Decimal(alleged) - Decimal(own)) > Decimal(own) * _CHARGES_MAX
+
+
 def _is_mislabelled(fund: AllegedFund) -> bool:
-    """Return whether a live instruction is so close that the counterparty must have meant it."""
-    is_live = fund.state in (FundState.UNMATCHED, FundState.MATCHED)
+    """Return whether a live trade is so close that the counterparty must have meant it."""
+    is_live = fund.state not in (FundState.MANUAL, FundState.CANCELLED, FundState.SURPLUS)
     return is_live and not fund.fields & {"quantity", "direction"}
 
 

@@ -117,7 +117,12 @@ def test_without_times_a_reused_reference_goes_by_arrival(messages: str, days_ap
 def fund(text: str) -> AllegedFund:
     """Build a fund from its name, its state and its differing fields. A match was reported at noon."""
     name, state, *fields = text.split()
-    differences = tuple(Discrepancy(one, "a", "b") for one in fields if one != "named")
+    alleged = {"far": "10201 JPY", "less": "9799 JPY", "dollars": "10000 USD"}  # 10,000 yen are instructed
+    differences = tuple(
+        Discrepancy("amount" if one in alleged else one, alleged.get(one, "10200 JPY"), "10000 JPY")
+        for one in fields
+        if one != "named"
+    )
     noon = ReportTime.parse("2026-11-20T12:00:00") if state == "matched" else None
     return AllegedFund(name, "", FundState[state.upper()], differences, name, "named" in fields, noon)
 
@@ -157,7 +162,17 @@ def select(funds: str, times: str = "11 11", **more) -> str:
         ("A unmatched amount, B unmatched", {}, "B unmatched"),
         ("A unmatched amount, B unmatched agent", {}, "A unmatched, B unmatched"),
         ("A unmatched amount, B unmatched account", {}, "A unmatched"),
-        ("A unmatched quantity, B unagreed", {}, "A unmatched, B unagreed"),
+        ("A unmatched quantity, B unagreed", {}, "B unagreed"),
+        ("A unmatched quantity", {}, "A unmatched"),
+        ("A unmatched quantity, B unmatched quantity", {}, ""),
+        ("A unmatched quantity, B unmatched direction", {}, "B unmatched"),
+        ("A manual settlement_date", {}, "A manual"),
+        ("A manual quantity", {}, ""),
+        ("A unmatched far", {}, "A unmatched"),
+        ("A matched far", {}, ""),
+        ("A matched less", {}, ""),
+        ("A matched dollars", {}, ""),
+        ("A matched named far", {}, "A matched"),
         ("A unmatched amount, B unagreed, C cancelled", {}, "A unmatched"),
         ("A matched, B matched", {}, "A matched"),
         ("A matched, B unmatched", {}, "B unmatched"),
@@ -174,7 +189,8 @@ def select(funds: str, times: str = "11 11", **more) -> str:
         ("A matched", {"times": "11 13"}, "A matched"),
         ("A unmatched account", {"is_excluded": True}, "A unmatched"),
         ("A matched", {"is_excluded": True}, "A matched"),
-        ("A unmatched quantity, B unmatched direction, C unagreed", {"is_excluded": True}, ""),
+        ("A unmatched quantity, B unmatched direction, C cancelled", {"is_excluded": True}, ""),
+        ("A unagreed", {"is_excluded": True}, "A unagreed"),
         ("A cancelled named", {"is_excluded": True}, "A cancelled"),
     ],
 )

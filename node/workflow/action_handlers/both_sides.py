@@ -115,7 +115,7 @@ class SideCheck:
         return is_desk_login(self._person.name) or PeopleAction.GRANT in actions
 
     def _is_user(self, login: str, full_name: str) -> bool:
-        """Return whether the counterparty's user is this one. Without a desk, two firms may have namesakes."""
+        """Return whether the counterparty's user is this one. Two firms may employ namesakes."""
         person = self._person
         return (is_desk_login(login) or is_desk_login(person.name)) and is_same_person(
             (own_login(person.name), person.full_name), (own_login(login), full_name)

@@ -21,7 +21,7 @@ from node.web.page.views import PageView
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 MARK = "Toyota"  # stands on each page that shows something of the trade
 OPEN = {"/guest", "/join", "/sign-in", "/sign-in/{secret}", "/static/{name}", "/language/{language}"}
-OF_ONESELF = {"/sign-out", SECOND_FACTOR_PATH}  # what everybody does
+OF_ONESELF = {"/sign-out", SECOND_FACTOR_PATH, "/settings/notices"}  # what everybody does
 PEOPLE = (
     person("tanaka", INVESTOR),
     person("rival", RIVAL),

@@ -244,7 +244,7 @@ async def test_every_route_as_another_guest_and_another_sponsor(provider: Provid
                 "layouts",
                 *("affirm", "bulk"),
                 "assign",
-                *("dismiss", "rejected"),
+                *("dismiss", "rejected", "replies"),
             }
     for handler in ("propose details", "propose fund", "propose guests", "propose people", "answer details"):
         for name in (login, f"tanaka for {own.id}"):
@@ -265,6 +265,7 @@ async def test_every_api_route_names_the_real_firm_and_only_to_its_sponsor(provi
     trade = path.split("/")[4]
     bodies = {
         "act": {"act": form["offer"]},
+        "assign_items": {"items": [trade], "assignee": ""},
         "act_on_many": {"acts": {trade: form["offer"]}},
         "review_acts": {"action": "accept", "trades": [trade]},
         "write_note": {"saying": "note", "person": "A", "text": "B"},
