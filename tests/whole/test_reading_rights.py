@@ -91,6 +91,9 @@ POST /v1/funds                  | 400                     | 400                 
 /v1/funds.csv?{settles}         | C1 F1 F2 C2 investor G1 | C1 F1 F2 C2 investor | C1 F1 F2 C2 | C1 F1 F2 | C1 F1   | G1          | -        | 401
 /v1/today                       | C2 counts               | counts               | 404         | 404      | 404     | counts      | -        | 401
 /v1/queue                       | C2                      | -                    | 404         | 404      | 404     | -           | -        | 401
+POST /v1/assignments            | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
+/v1/desk/queue                  | 404                     | 404                  | 404         | 404      | 404     | 404         | 404      | 401
+/v1/desk/trades?words=C1        | 404                     | 404                  | 404         | 404      | 404     | 404         | 404      | 401
 /v1/audit                       | C2                      | C2 note              | 404         | 404      | 404     | -           | -        | 401
 /v1/audit?trade=K3              | C2                      | C2 note              | 404         | 404      | 404     | -           | -        | 401
 /v1/ssis                        | -                       | -                    | 404         | 404      | 404     | -           | -        | 401
@@ -273,9 +276,17 @@ def test_every_route_has_a_row(tmp_path: Path):
         ("POST" if row.startswith("POST ") else "GET", re.split(r"POST |\?| after ", row)) for row in ROWS
     ]
     for route in registered(tmp_path):
-        path = re.compile(re.sub(r"{.*}", "[^/]+", route.path))
+        path = re.compile(re.sub(r"{.*}", "[^/]+", route.path.removeprefix("/firms/{firm}")))
         rows = [method for method, parts in asked if any(map(path.fullmatch, parts))]
         assert route.method in rows or route.path in ALIKE, route.path
+
+
+def test_no_client_reads_under_a_firms_path(scene: Scene, tmp_path: Path):
+    """That is for a desk user's token."""
+    for route in (one for one in registered(tmp_path) if one.path.startswith("/firms/")):
+        path = re.sub(r"{.*}", "C2", route.path.replace("{firm}", MANAGER))
+        for reader in ("manager", "other"):
+            assert scene.seen(reader, f"POST {path}" if route.method == "POST" else path) == "404", path
 
 
 def test_a_clients_data_stays_with_its_institution(scene: Scene):

@@ -87,7 +87,8 @@ def build_openapi() -> dict[str, Any]:
         "info": {
             "title": "Yakujo",
             "version": VERSION,
-            "description": "The API of a node for its clients, explained in docs/integrators/api.md.",
+            "description": "The API of a node for its clients, explained in docs/integrators/api.md."
+            " A desk user puts /firms/LEI before each path that concerns one firm.",
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
         "paths": paths,

@@ -6,12 +6,10 @@ a takeover or restore, after which the files are missing.
 """
 
 import asyncio
-from collections import defaultdict
-from collections.abc import Mapping
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
-from typing import Final, NamedTuple
+from typing import Final
 from uuid import uuid4
 from zoneinfo import ZoneInfo
 
@@ -87,11 +85,19 @@ class _Recipient:
         return bool(untold) and has_waited and now >= self.retry and not 0 <= now - self.last.at < GAP_SECONDS
 
 
-class _Look(NamedTuple):
-    """What one look has read. queues: by firm and language, each with its tasks."""
+@dataclass(slots=True)
+class _Look:
+    """What one look has read. queues: by firm and language, each with its tasks.
 
-    subscriptions: Mapping[str, Subscription]
-    queues: Mapping[tuple[str, str], tuple[WorkQueue, list[NoticeTask]]]
+    notified: the full names of each firm's subscribers. covered: each deputy's colleagues, by login.
+    failures: why a subscriber's file or one of its queues could not be read.
+    """
+
+    subscriptions: dict[str, Subscription] = field(default_factory=dict)
+    queues: dict[tuple[str, str], tuple[WorkQueue, list[NoticeTask]]] = field(default_factory=dict)
+    notified: dict[str, set[str]] = field(default_factory=dict)
+    covered: dict[str, list[str]] = field(default_factory=dict)
+    failures: dict[str, str] = field(default_factory=dict)
 
 
 class NoticeSender:
@@ -122,47 +128,55 @@ class NoticeSender:
         """Look at the queues once, and send the notices that are due. Raises HttpError and OSError."""
         if not self._roster.is_complete:  # a removal or a revocation may be missing
             return
-        began, failures = monotonic(), dict[str, str]()
-        look = await self._read(failures)
+        began = monotonic()
+        look = await self._read()
         self._took = monotonic() - began
         self._recipients = {name: self._find_recipient(name, one) for name, one in look.subscriptions.items()}
         now, due = self._sources.now().timestamp(), list[str]()
-        is_complete = all(queue.complete for queue, _ in look.queues.values())
+        is_complete = not look.failures and all(queue.complete for queue, _ in look.queues.values())
         for name, recipient in self._recipients.items():
             topics = self._build_digest(name, look).topics
             if is_complete and not recipient.last.topics <= topics:  # what comes back is news again
                 self._save(name, recipient.last.model_copy(update={"topics": recipient.last.topics & topics}))
             due += [name] if recipient.note(topics, now) else []
         await asyncio.gather(*(self._send(name, look) for name in due))
-        failures |= {name: one.failure for name, one in self._recipients.items() if one.failure}
+        failures = look.failures | {
+            name: one.failure for name, one in self._recipients.items() if one.failure
+        }
         if failures != load_notice_failures(self._data_folder):
             save_notice_failures(self._data_folder, failures)
 
-    async def _read(self, failures: dict[str, str]) -> _Look:
-        """Read the subscriptions, and the queues of their firms. failures: gets the damaged ones."""
-        subscriptions, queues = (
-            dict[str, Subscription](),
-            dict[tuple[str, str], tuple[WorkQueue, list[NoticeTask]]](),
-        )
-        lead, sp = timedelta(minutes=self._page.remind_minutes), self._sources.settings.sp
+    async def _read(self) -> _Look:
+        """Read the subscriptions, and the queues of their firms."""
+        look, sp = _Look(), self._sources.settings.sp
         if not (owners := self._subscriptions.list_owners()):
-            return _Look(subscriptions, queues)
+            return look
         served = await self._sources.ask(lambda view, _: set(view.network_state.now.served_by(sp)))
         for name in owners:
             try:
                 one = self._subscriptions.load(name)
             except ValidationError:
-                failures[name] = "its file is damaged: choose the address again"
+                look.failures[name] = "its file is damaged: choose the address again"
                 continue
-            firms = served & (
-                {name.removeprefix(FIRM)} if name.startswith(FIRM) else set(self._list_users(name, one))
-            )
+            people = self._list_users(name, one)
+            firms = served & ({name.removeprefix(FIRM)} if name.startswith(FIRM) else people.keys())
             if one is not None and firms:
-                subscriptions[name] = one
-                for key in {(lei, one.language) for lei in firms} - queues.keys():
-                    queue = await load_firm_queue(self._sources, *key)
-                    queues[key] = queue, list_tasks(queue, self._sources.now(), lead)
-        return _Look(subscriptions, queues)
+                look.subscriptions[name] = one
+                look.covered.setdefault(one.deputy, []).append(name)
+                for lei, person in people.items():
+                    look.notified.setdefault(lei, set()).add(person.full_name)
+                await self._read_queues(look, name, {(lei, one.language) for lei in firms})
+        return look
+
+    async def _read_queues(self, look: _Look, name: str, keys: set[tuple[str, str]]) -> None:
+        lead = timedelta(minutes=self._page.remind_minutes)
+        for key in keys - look.queues.keys():
+            try:
+                queue = await load_firm_queue(self._sources, *key)
+            except HttpError:  # it is logged, and must not keep the other firms' notices back
+                look.failures[name] = f"the work queue of {key[0]} cannot be read: see the log"
+            else:
+                look.queues[key] = queue, list_tasks(queue, self._sources.now(), lead)
 
     def _list_users(self, login: str, subscription: Subscription | None) -> dict[str, User]:
         """Return a subscriber as each firm knows them now; none if the login is another person's."""
@@ -175,19 +189,15 @@ class NoticeSender:
     def _build_digest(self, name: str, look: _Look) -> NoticeDigest:
         """Collect what needs a subscriber, by the rights that they have at this moment."""
         digest, own = NoticeDigest(), look.subscriptions[name]
-        if name.startswith(FIRM):
-            digest.add(*look.queues[name.removeprefix(FIRM), own.language])
-            return digest
-        people = {login: self._list_users(login, one) for login, one in look.subscriptions.items()}
-        notified = defaultdict[str, set[str]](set)
-        for lei, person in (pair for firms in people.values() for pair in firms.items()):
-            notified[lei].add(person.full_name)
-        covered = [login for login, one in look.subscriptions.items() if one.deputy == name]
-        for lei in (one for one in people[name] if (one, own.language) in look.queues):
-            queue, tasks = look.queues[lei, own.language]
-            digest.add(queue, select_tasks(people[name][lei], tasks, notified[lei]))
-            for other in (people[login][lei] for login in covered if lei in people[login]):
-                digest.add(queue, select_tasks(other, tasks, notified[lei]), covers=other.full_name)
+        if name.startswith(FIRM) and (found := look.queues.get((name.removeprefix(FIRM), own.language))):
+            digest.add(*found)
+        covered = [self._list_users(one, look.subscriptions[one]) for one in look.covered.get(name, ())]
+        for lei, person in self._list_users(name, own).items():
+            if found := look.queues.get((lei, own.language)):
+                (queue, tasks), notified = found, look.notified.get(lei, ())
+                digest.add(queue, select_tasks(person, tasks, notified))
+                for other in (firms[lei] for firms in covered if lei in firms):
+                    digest.add(queue, select_tasks(other, tasks, notified), covers=other.full_name)
         return digest
 
     async def _send(self, name: str, look: _Look) -> None:

@@ -62,7 +62,7 @@ class SideCheck:
         if self.serves(other) and (state := load_party_state(self._view, self._firm, trade)) and state.waits:
             return True
         near = find_near_match(connection, trade)
-        halves = list_halves(connection, filter(None, (trade, partner, near and near.trade)))
+        halves = list_halves(connection, filter(None, (trade, partner, near.trade if near else "")))
         actions = (one for half in halves for one in iter_user_actions(connection, other, trade=half))
         if any(self._is_own(one.action) for one in actions):
             return True

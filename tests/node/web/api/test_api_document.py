@@ -24,6 +24,11 @@ def test_every_path_is_in_it(tmp_path: Path):
     found = {(r.method.lower(), re.sub(r":[^}]*", "", r.path)): r.is_open for r in registered(tmp_path)}
     for path in ("/v1/openapi.json", "/v1/yakujo_client.py", "/"):
         assert found.pop(("get", path)), "the document itself, and what shows it"
+    for method, path in [one for one in found if one[1].startswith("/firms/")]:  # a desk user's copies
+        assert (found.pop((method, path)), found[method, path.removeprefix("/firms/{firm}")]) == (
+            False,
+            False,
+        )
     published = {
         (method, path): operation.get("security") == []
         for path, methods in build_openapi()["paths"].items()

@@ -10,6 +10,7 @@ from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL, identity_of
 from scenes.page.page_users import let_in, person
 from scenes.page.served_firms import PEOPLE, SONY, Provider, desk_user, provider
 
+from adapters.links.http.call import HttpRequest, HttpResponse
 from node.consortium.setup.cards import SetupError
 from node.pipeline.publishing.capabilities import forget_capabilities
 from node.workflow.action_handlers.protocol import ActionRequest
@@ -295,3 +296,20 @@ async def test_a_firms_own_user_has_no_other_firms_routes(sp: Provider):
     tanaka = await sp.user("tanaka.i")
     for path in ("/desk", "/desk/trades", f"/firms/{INVESTOR}/", f"/firms/{RIVAL}/"):
         assert (await tanaka.get(path)).status == 403
+
+
+async def test_a_download_stops_when_its_firm_ends_the_grant(sp: Provider):
+    async def rows():
+        yield b"first"
+        await sp.revoke(INVESTOR)
+        yield b"second"
+
+    await sp.grant(INVESTOR)
+    cookies = "; ".join(f"{name}={value}" for name, value in (await sp.user("kato")).cookies.items())
+    call = HttpRequest(f"kato serving {INVESTOR}", headers={"Cookie": cookies})
+    stream = sp.page.site._guard.while_signed_in(
+        HttpResponse(200, b"", "text/csv", events=rows()), call
+    ).events
+    assert await anext(stream) == b"first"
+    with pytest.raises(ConnectionAbortedError):
+        await anext(stream)

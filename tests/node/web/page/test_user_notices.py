@@ -19,12 +19,15 @@ from scenes.page.page_users import let_in
 from scenes.page.served_firms import DESK, PEOPLE, SONY, Provider, desk_user, provider
 from scenes.peers.mail_server import mail_server
 
+from adapters.links.http.call import http_error
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.notice_alarm import check_user_notices
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.web.page import notice_sender
 from node.web.page.notice_digest import NoticeDigest, NoticeTask, write_post
 from node.web.page.notice_sender import NoticeSender
+from node.web.page.queue_table import load_firm_queue
 from node.web.page.renderer import get_translator
 
 AFTERNOON = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)  # the trades are due at 23:59:59 in Tokyo, 14:59:59 UTC
@@ -253,3 +256,17 @@ def test_a_firms_name_is_no_markup_in_a_chat():
     digest.add(WorkQueue.model_construct(institution=name), [NoticeTask(item, "topic", "")])
     post = json.loads(write_post(digest, (), get_translator("en"), ZoneInfo("Asia/Tokyo"), "http://page/"))
     assert (post["text"].partition(":")[0], post["firm"]) == ("Yakujo, channel all A B x http y", name)
+
+
+async def test_one_unreadable_queue_keeps_no_other_firms_notice_back(outside: Outside, monkeypatch):
+    async def load(sources, firm, language):
+        if firm == RIVAL:
+            raise http_error(503, "try again")
+        return await load_firm_queue(sources, firm, language)
+
+    await outside.sp.grant(INVESTOR, RIVAL)
+    await outside.subscribe("kato")
+    await outside.sp.trade(INVESTOR, "T1")
+    monkeypatch.setattr(notice_sender, "load_firm_queue", load)
+    assert await outside.count(5) == {"kato": 1}
+    assert f"queue of {RIVAL} cannot be read" in str(check_user_notices(outside.sp.node.folder))
