@@ -72,8 +72,10 @@ class AllegedFund:
         """The weight of the reasons to think that the allegement is about another fund.
 
         Another quantity counts twice: most of a day's trades in a security differ in nothing else.
+        A match explains only an equal allegement for certain.
         """
-        return len(self.fields & KEY_TERMS) + ("quantity" in self.fields) + (self.state in _UNLIKELY)
+        is_unlikely = self.state in _UNLIKELY or (self.state is FundState.MATCHED and bool(self.differences))
+        return len(self.fields & KEY_TERMS) + ("quantity" in self.fields) + is_unlikely
 
     @property
     def may_be_another_trade(self) -> bool:
@@ -85,13 +87,17 @@ class AllegedFund:
 
 
 class FundTerms(NamedTuple):
-    """The terms of a fund without an instruction, or of a whole trade. accounts: empty if not known."""
+    """The terms of a fund without an instruction, or of a whole trade.
+
+    accounts: empty if not known. parts: the quantities of a trade's funds; empty until all are allocated.
+    """
 
     movement: Movement
     trade_date: date
     settlement_date: date
     quantity: Decimal | None
     accounts: Collection[str] = ()
+    parts: Collection[Decimal] = ()
 
 
 class OwnBusiness(NamedTuple):
@@ -161,7 +167,11 @@ def compare_terms(
 ) -> tuple[Discrepancy, ...]:
     """List the key terms that differ. Amounts are left out: the counterparty's may still be withheld."""
     quantity, account = allegement.quantity, allegement.account
-    is_part = is_block and quantity is not None and quantity <= (terms.quantity or 0)
+    is_part = (
+        is_block
+        and quantity is not None
+        and (quantity in terms.parts if terms.parts else quantity <= (terms.quantity or 0))
+    )
     pairs = _select_differing(
         ("direction", _get_own_movement(allegement), terms.movement),
         ("quantity", None if is_part else quantity, terms.quantity),
@@ -225,9 +235,12 @@ def select_ties(
         if one.state is not FundState.MATCHED
         and not (one.state is FundState.MANUAL and one.may_be_another_trade)
     ]
-    moments = list(times)
+    received, prepared = times
     for one in list_matches(funds):
-        is_later = all(one.matched and time.compare(one.matched) is Order.LATER for time in moments)
+        orders = [time.compare(one.matched) if one.matched else None for time in (received, prepared)]
+        # An equal allegement may only have crossed the match. Another one needs a time to prove that.
+        is_new = orders[1] is not Order.EARLIER if one.differences else orders[1] is Order.LATER
+        is_later = orders[0] is Order.LATER and is_new
         fitting.append(replace(one, state=FundState.SURPLUS) if is_later or one.reference in used else one)
     if is_excluded:
         fitting = [one for one in fitting if one.is_named or _is_mislabelled(one)]

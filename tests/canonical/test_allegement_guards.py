@@ -149,7 +149,10 @@ def test_a_fund_fits_with_one_other_key_term(fields: str, changes: dict, *, fits
 
 
 def select(funds: str, times: str = "11 11", **more) -> str:
-    moments = [ReportTime.parse(f"2026-11-20T{hour}:00:00") for hour in times.split()]
+    moments = [
+        ReportTime.parse("2026-11-20" if hour == "day" else f"2026-11-20T{hour}:00:00")
+        for hour in times.split()
+    ]
     ties = select_ties([fund(one) for one in funds.split(",")], moments, **more)
     return ", ".join(f"{one.trade} {one.state.name.lower()}" for one in ties)
 
@@ -169,6 +172,12 @@ def select(funds: str, times: str = "11 11", **more) -> str:
         ("A manual settlement_date", {}, "A manual"),
         ("A manual quantity", {}, ""),
         ("A unmatched far", {}, "A unmatched"),
+        ("A matched amount, B unagreed", {}, "B unagreed"),
+        ("A matched, B unagreed", {}, "A matched"),
+        ("A matched amount", {"times": "13 day"}, "A surplus"),
+        ("A matched amount", {"times": "13 11"}, "A matched"),
+        ("A matched amount", {"times": "11 day"}, "A matched"),
+        ("A matched", {"times": "13 day"}, "A matched"),
         ("A matched far", {}, ""),
         ("A matched less", {}, ""),
         ("A matched dollars", {}, ""),
@@ -229,6 +238,8 @@ def test_only_evidence_makes_it_other_business(business: OwnBusiness, changes: d
         ({"quantity": Decimal(300)}, False, "quantity"),
         ({"quantity": Decimal(50)}, True, "quantity"),
         ({"quantity": None}, True, ""),
+        ({"quantity": Decimal(300), "parts": [Decimal(100), Decimal(200)]}, True, ""),
+        ({"quantity": Decimal(300), "parts": [Decimal(150)]}, True, "quantity"),
         ({"accounts": ["F1", "F2"]}, False, ""),
         ({"accounts": ["F2"]}, False, "account"),
         ({"movement": Movement.DELIVER, "trade_date": WEDNESDAY}, False, "direction trade_date"),

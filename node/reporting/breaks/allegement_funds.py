@@ -9,7 +9,7 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from canonical.contracts.facade import account_key
-from canonical.message import Role
+from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Role
 from canonical.settlement.allegement import SettlementAllegement
 from canonical.settlement.allegement_ties import (
     BIC_OF_FIRM,
@@ -38,6 +38,8 @@ from node.pipeline.settlement.manual_funds import list_manual_funds
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_responses
 from node.pipeline.ssis.ssi import find_ssis, list_ssis
 from node.pipeline.trade_view.own_terms import find_record, role_in
+from node.pipeline.trade_view.sides import read_sides
+from node.pipeline.trade_view.trade_ids import list_halves
 from node.pipeline.trade_view.trade_summary import list_trades_in_security
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
@@ -198,7 +200,9 @@ class AllegedFundFinder:
         instructed, movement = self._load(name), find_movement(role_in(trade, self._lei), trade.side)
         if (agreed := find_record(self._connection, trade)) is None:
             terms = FundTerms(movement, trade.trade_date, trade.settlement_date, trade.quantity)
-            return [("", FundState.UNAGREED, terms)] if trade.is_open and not instructed else []
+            if not trade.is_open or instructed:
+                return []
+            return [("", FundState.UNAGREED, terms._replace(parts=self._list_parts(trade)))]
         funds = {account_key(one.account): one for one in agreed.funds}
         funds = {key: one for key, one in funds.items() if key not in instructed}
         manual = set(self._list_manual(trade, movement, list(funds))) if funds else set[str]()
@@ -216,6 +220,21 @@ class AllegedFundFinder:
             )
             for key, one in funds.items()
         ]
+
+    def _list_parts(self, trade: IndexedTrade) -> set[Decimal]:
+        """List an open trade's quantities by fund, as stated by each side that has allocated all of it."""
+        parts = set[Decimal]()
+        for side in read_sides(self._connection, *list_halves(self._connection, [trade.id])):
+            messages = (one for _, group in side.list_messages() for one in group)
+            stated = {
+                (account_key(fund.account), fund.quantity)
+                for one in messages
+                if isinstance(one, AllocationInstruction | Confirmation | InvestorCalculation)
+                for fund in (one.allocations if isinstance(one, AllocationInstruction) else one.funds)
+            }
+            if sum(quantity for _, quantity in stated) >= (trade.quantity or 0):
+                parts.update(quantity for _, quantity in stated)
+        return parts
 
     def _list_manual(self, trade: IndexedTrade, movement: Movement, keys: list[str]) -> Iterable[str]:
         """List those of an agreed trade's funds that the firm instructs by other means."""

@@ -6,6 +6,7 @@ An allegement is tied anew at each reading, so it may come before its trade, its
 import sqlite3
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, Final
 
@@ -179,6 +180,9 @@ def _build_item(
         findings = [words(f"allegement_{code}", count=len(ties), trades=", ".join(funds))]
         fields["cited"] = tuple((reference, one) for one, reference in cited.items() if trade is None)
     security = builder.name_security(finder.find_isin(report.allegement))
+    # The amount is the counterparty's, which an open trade may withhold until the firm has stated its own.
+    if any(one.state is FundState.UNAGREED for one in ties):
+        report = replace(report, allegement=replace(report.allegement, amount=None))
     fields |= {
         "group": build_item_key(ALLEGEMENT_GROUP, report.custodian, code),
         "title": join_words(
@@ -218,7 +222,9 @@ def _describe_report(report: AllegementReport, security: tuple[str, str]) -> Wor
         quantity=format_value("quantity", plain(one.quantity)) if one.quantity else "",
         security=security,
         account=one.account,
-        payment=words("allegement_free") if one.is_free else words("allegement_against", amount=amount),
+        payment=words("allegement_free")
+        if one.is_free
+        else words("allegement_against", amount=amount or words("allegement_payment")),
         day=str(one.settlement_date) if one.settlement_date else words("allegement_open_date"),
     )
 

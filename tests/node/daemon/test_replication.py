@@ -133,11 +133,17 @@ async def test_a_message_larger_than_a_block_reaches_the_standby(tmp_path: Path)
 
 
 async def test_layouts_uploads_and_second_factors_follow_the_active_host(tmp_path: Path):
-    names = (f"layouts/{BROKER}/a.json", f"lists/{BROKER}/b", "sign-ins/codes/tanaka.json")
+    names = (
+        f"layouts/{BROKER}/a.json",
+        f"lists/{BROKER}/b",
+        "sign-ins/codes/tanaka.json",
+        "sign-ins/subscriptions/tanaka.json",
+        f"sign-ins/subscriptions/firm {BROKER}.json",
+    )
     async with two_hosts(tmp_path) as hosts:
         await enabled(hosts)
         for name in names:
-            (hosts.a.folder / name).parent.mkdir(parents=True)
+            (hosts.a.folder / name).parent.mkdir(parents=True, exist_ok=True)
             (hosts.a.folder / name).write_text(name)
         copies = [hosts.b.folder / name for name in names]
         await until(lambda: tuple(copy.read_text() for copy in copies if copy.exists()) == names)

@@ -370,6 +370,15 @@ async def test_a_broker_s_single_confirmation_is_a_trade_too(tmp_path: Path):
         assert bank.findings == ["Your instruction has not left, because the trade is not agreed."]
 
 
+async def test_an_open_trade_is_compared_by_its_funds_and_its_item_has_no_amount(tmp_path: Path):
+    async with connect(tmp_path) as bank:
+        await bank.scene.sp1.arrives("broker", report("B-1"))
+        await bank.allege(quantity=777)
+        [title] = (one.title.en for one in bank.items)
+        assert "Quantity: 777 alleged, 30,000 yours." in title
+        assert ("against payment" in title, "56,972,601" in title) == (True, False)
+
+
 async def test_a_firm_that_has_stopped_instructing_sees_only_its_instructions(tmp_path: Path):
     async with connect(tmp_path) as bank:
         await agreed(bank.scene, "B-1")

@@ -135,6 +135,9 @@ async def test_each_firms_roles_and_approval_rules_apply(sp: Provider):
     await sp.trade(RIVAL, "R1")
     sp.require_approval(INVESTOR)
     assert await sp.buttons("kato", RIVAL, "R1-M") == {}
+    [item] = (await call_operation(sp.node, "get_queue", person("system", RIVAL).rights))["items"]
+    shown = await (await sp.user("kato")).post("/desk/assign", item=f"{RIVAL} {item['key']}")
+    assert "R1-M" not in shown.text
     theirs, kato = (await sp.buttons("tanaka.r", RIVAL, "R1-M"))[ACCEPT], await sp.user("kato")
     assert (await kato.post(f"/firms/{RIVAL}{theirs[0]}", offer=theirs[1])).status == 403
     assert await sp.press("kato", theirs, INVESTOR) == "changed", "it is no trade of the firm in the path"

@@ -16,7 +16,7 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.page.page_users import let_in
-from scenes.page.served_firms import DESK, PEOPLE, SONY, Provider, desk_user, provider
+from scenes.page.served_firms import DESK, PEOPLE, SONY, Provider, provider
 from scenes.peers.mail_server import mail_server
 
 from adapters.links.http.call import http_error
@@ -188,13 +188,16 @@ async def test_an_approval_and_an_assignment_reach_the_person_who_must_act(outsi
 async def test_nobody_hears_of_a_firm_without_its_grant(outside: Outside):
     sp = outside.sp
     await sp.grant(INVESTOR, RIVAL, users="kato lee")
-    await outside.subscribe("kato", "lee")
+    await outside.subscribe("kato", "lee", "tanaka.i")
     outside.refusals.update(DOWN)
     await sp.trade(INVESTOR, "T1")
     await sp.trade(RIVAL, "R1", **SONY)
     await outside.wait(5)
     await sp.revoke(RIVAL)
-    let_in(sp.node.folder, PEOPLE[0], desk_user("lee", "Another Lee"), *PEOPLE[2:])
+    reused = (
+        one.model_copy(update={"full_name": "Another"}) for one in PEOPLE if one.name in ("lee", "tanaka.i")
+    )
+    let_in(sp.node.folder, *PEOPLE, *reused)
     outside.refusals.clear()
     mail = await outside.wait(5)
     assert list(mail) == ["kato"]
