@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from adapters.formats.delimited.cell_values import COMMA, POINT, read_date, read_number
 from adapters.formats.delimited.column_names import NAMES, normalize_name
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX
-from adapters.formats.delimited.grid import GridCell, GridRow, decode_table, read_grid, read_sheet
+from adapters.formats.delimited.grid import GridCell, GridRow, decode_table, read_grid, read_sheet, to_unicode
 from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.layout import DelimitedLayout, DelimitedLimits
 from adapters.formats.delimited.recogniser import (
@@ -84,9 +84,9 @@ class ListedInstruction(NamedTuple):
     faults: list[str]
 
 
-def read_custodian_list(raw: bytes) -> Iterator[ListedInstruction]:
-    """Yield the rows of all sheets. Raises FileRejectedError."""
-    for sheet, rows in _read_sheets(raw):
+def read_custodian_list(raw: bytes, charset: str) -> Iterator[ListedInstruction]:
+    """Yield the rows of all sheets. charset: of a text that is not Unicode. Raises FileRejectedError."""
+    for sheet, rows in _read_sheets(raw, charset):
         named = list(_name_cells(rows))
         numbers = [one[name] for _, one in named for name in ("quantity", "amount") if name in one]
         mark = max((POINT, COMMA), key=lambda mark: sum(bool(read_number(one, mark)) for one in numbers))
@@ -98,13 +98,14 @@ def read_custodian_list(raw: bytes) -> Iterator[ListedInstruction]:
             yield listed
 
 
-def _read_sheets(raw: bytes) -> list[tuple[str, Sequence[GridRow]]]:
+def _read_sheets(raw: bytes, charset: str) -> list[tuple[str, Sequence[GridRow]]]:
     check_size(raw, _LIMITS.bytes_max)
     if is_workbook(raw):
         layout = DelimitedLayout(name="list", columns=REQUIRED_TERMS, limits=_LIMITS)
         with open_workbook(raw, _LIMITS.bytes_max) as book:
             sheets = [(one.name, read_sheet(book, one, layout)) for one in book.sheets]
         return [one for one in sheets if any(map(_has_reference, one[1]))] or [*sheets]
+    raw = to_unicode(raw, charset)
     lines = enumerate(map(str.strip, decode_table(raw).splitlines()), start=1)
     found = {number: _PLAIN_LINE.fullmatch(line) for number, line in lines if line}
     plain = {at: GridRow(at, tuple(map(GridCell, one.groups("")))) for at, one in found.items() if one}

@@ -88,7 +88,9 @@ def pair_instructions(view: StoreReader, state: Quarantine, name: str, raw: byte
     """Return the state with the pairs from a custodian's list. Raises SettingsError, FileRejectedError."""
     clients = view.settings.clients
     custodian = next(one for one in clients if one.name == name)
-    found = compare_list(view.connection, clients, custodian, read_custodian_list(raw), state.known_as)
+    charset = custodian.charset or view.network_state.now.find_charset(custodian.institution)
+    rows = read_custodian_list(raw, charset)
+    found = compare_list(view.connection, clients, custodian, rows, state.known_as)
     update: dict[str, object] = {
         "instructed": (*state.instructed, *found),
         "known_as": state.known_as | found,
