@@ -49,10 +49,10 @@ async def test_a_clerk_clears_a_break_a_hold_and_an_approval_at_three_firms(tmp_
             row = row.filter(has_text=reference)
             await row.locator("a.go").click(timeout=5000)
             await expect(tab.locator(".acting")).to_contain_text(f"You are acting for {firm}.")
-            await tab.get_by_role("button", name=button).click()
-            await tab.wait_for_url(re.compile("back="))
+            async with tab.expect_navigation(url=re.compile("=done")):
+                await tab.get_by_role("button", name=button).click()
+            await sp.settled()  # this scene's page learns of a change only here
             await expect(tab.get_by_role("button", name=button)).to_have_count(0)
-            await sp.settled()
             await tab.locator("#back").click()
             await tab.wait_for_url("/desk")
             await expect(row).to_have_count(0)
