@@ -22,6 +22,7 @@ from node.pipeline.settlement.facts import FactLoader
 from node.pipeline.settlement.fund_status import describe_finding
 from node.pipeline.settlement.holds import InstructionHold, find_hold, get_need
 from node.pipeline.settlement.records import find_instruction
+from node.pipeline.settlement.trade_side import TradeSide
 
 
 class InstructionTrial:
@@ -57,7 +58,7 @@ class InstructionTrial:
             client = custodians[0].name
             self._report.recent_instructions.update({sent.client: -1, client: 1})
         assert isinstance(result, Result), "as asked for"
-        self._dispatcher.send(connection, result, record.instruction)
+        self._dispatcher.send(TradeSide(connection, result, record.institution), record.instruction)
         self._report.instructions[client] += 1
         if (hold := find_hold(connection, reference)) is not None:
             cause, reason = _describe_hold(hold)
@@ -69,13 +70,9 @@ class _LastingChecks(InstructionChecks):
 
     @override
     def run(
-        self,
-        connection: sqlite3.Connection,
-        result: Result,
-        instruction: SettlementInstruction,
-        custodians: Sequence[Client],
+        self, side: TradeSide, instruction: SettlementInstruction, custodians: Sequence[Client]
     ) -> tuple[Finding, ...]:
-        findings = super().run(connection, result, instruction, custodians)
+        findings = super().run(side, instruction, custodians)
         return tuple(finding for finding in findings if not _is_of_later_event(finding))
 
 

@@ -13,7 +13,6 @@ import sqlite3
 from typing import Final
 
 from canonical.result import AnyOutcome, Result
-from canonical.settlement.identifiers import instruction_reference
 from node.core.ledger.entry import SaltEntry
 from node.core.store import outcome_table
 from node.core.store.store import fetch_all, save_setting
@@ -29,12 +28,6 @@ def find_uti_scope(connection: sqlite3.Connection, network: str, outcome: AnyOut
         return network
     first = outcome_table.first_position(connection, outcome.trade)
     return network + find_salt(connection, before=outcome.position if first is None else first)
-
-
-def salt_reference(connection: sqlite3.Connection, reference: str, result: Result) -> str:
-    """Return a new instruction's final reference: the lost entries may have amended its trade too."""
-    salt = find_salt(connection, before=result.position)
-    return instruction_reference(reference, salt, 1) if salt else reference
 
 
 def find_salt(connection: sqlite3.Connection, *, since: int = 0, before: int = _END) -> str:

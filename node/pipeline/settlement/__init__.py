@@ -3,6 +3,7 @@
 Planning a trade's instructions:
     instructor, attempts                  instruct each fund of a final trade, atomically; start here
     final_results, facts, records         load the result to follow, the facts, and the earlier instructions
+    trade_side                            the facts that all funds of one side share
     instructing_range,                    when a firm instructs, through which custodian, and which funds by
     custodian_coverage, manual_funds      other means
     kind_evidence, own_indicators         the kind of security, and the indicators that a firm adds

@@ -63,9 +63,9 @@ from node.pipeline.settlement.holds import (
 )
 from node.pipeline.settlement.in_transit import would_overtake
 from node.pipeline.settlement.late_releases import is_instructed_by_hand
-from node.pipeline.settlement.quarantine import is_in_quarantine
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.ssi_enrichment import may_be_settled_manually
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.settlement.withdrawals import withdraw_queued
 from node.pipeline.writers.read_back import UnfitError
 
@@ -89,10 +89,10 @@ class InstructionDispatcher:
         self._checks = checks
         self._withheld: tuple[tuple[str, int], bool] | None = None  # for one result and second
 
-    def issue(self, connection: sqlite3.Connection, result: Result, message: SettlementInstruction) -> bool:
+    def issue(self, side: TradeSide, message: SettlementInstruction) -> bool:
         """Decide a message if this host is its sender, or else await its record. True if it is now held."""
-        lei, instruction, own = message.owner.lei or "", name_instruction(message), self._deliveries.sp
-        sender = decrypted_table.last_provider(connection, lei) or ""
+        connection, lei, sender = side.connection, side.lei, side.sender
+        instruction, own = name_instruction(message), self._deliveries.sp
         # A cancellation or release must not overtake an instruction that is still undecided.
         if message.function is not Function.NEW and is_due(connection, instruction):
             add_due(connection, DueMessage(message.reference, instruction, lei, sender))
@@ -115,7 +115,7 @@ class InstructionDispatcher:
 
         # Another provider decides, or a former host has decided. A second decision could send it twice.
         is_following = sender != own or self._deliveries.is_restoring()
-        if is_following and self.expects_record(connection, sender, message, result.position):
+        if is_following and self.expects_record(connection, sender, message, side.result.position):
             add_due(connection, DueMessage(message.reference, instruction, lei, sender))
             return False
         # Another provider sends it without a record that this node could wait for.
@@ -124,7 +124,7 @@ class InstructionDispatcher:
         if held is not None:
             self.withdraw(connection, held)
             return False
-        return not self.send(connection, result, message)
+        return not self.send(side, message)
 
     def expects_record(
         self, connection: sqlite3.Connection, sender: str, message: SettlementInstruction, position: int
@@ -163,22 +163,15 @@ class InstructionDispatcher:
         # Nor does a provider on release 0.8.0, if the trade is older than the sender's last upgrade.
         return len(delegations) == 1 or since <= position
 
-    def send(
-        self,
-        connection: sqlite3.Connection,
-        result: Result,
-        message: SettlementInstruction,
-        *,
-        may_be_known: bool = False,
-    ) -> bool:
+    def send(self, side: TradeSide, message: SettlementInstruction, *, may_be_known: bool = False) -> bool:
         """Dispatch a message to its custodians, or hold it; return whether it is dispatched.
 
         may_be_known: it may have been sent before, without a record.
         A replay calls this only for a release without records, to derive what that has probably sent.
         """
-        lei, holds = message.owner.lei or "", list[InstructionHold | None]()
-        dispatch = partial(self._dispatch, connection, result, message, may_be_known=may_be_known)
-        which = (lei, result.trade, message.reference)
+        connection, lei, holds = side.connection, side.lei, list[InstructionHold | None]()
+        dispatch = partial(self._dispatch, side, message, may_be_known=may_be_known)
+        which = (lei, side.result.trade, message.reference)
         if attempt_message(connection, self._deliveries, which, lambda: holds.append(dispatch())):
             hold = holds[0]
         else:
@@ -203,7 +196,7 @@ class InstructionDispatcher:
             hold_message(connection, message, UNRECORDED)
         else:
             hold_message(connection, message, hold)
-        set_basis(connection, message.reference, BasisReader(connection).read(result.trade, hold))
+        set_basis(connection, message.reference, BasisReader(connection).read(side.result.trade, hold))
         return False
 
     def release(
@@ -225,7 +218,8 @@ class InstructionDispatcher:
         if _is_wanted(record, message) and message.function not in sent and text is not None:
             result = OUTCOME.validate_json(text)
             assert isinstance(result, Result), "as asked for"
-            if not self.send(connection, result, message, may_be_known=may_be_known):
+            side = TradeSide(connection, result, record.institution)
+            if not self.send(side, message, may_be_known=may_be_known):
                 return
         clear_failed_attempt(connection, (record.institution, record.trade, reference))
         clear_hold(connection, reference)
@@ -303,14 +297,10 @@ class InstructionDispatcher:
             hold_message(connection, message, InstructionHold(HoldReason.OVERDUE))
 
     def _dispatch(
-        self,
-        connection: sqlite3.Connection,
-        result: Result,
-        message: SettlementInstruction,
-        *,
-        may_be_known: bool,
+        self, side: TradeSide, message: SettlementInstruction, *, may_be_known: bool
     ) -> InstructionHold | None:
         """Dispatch a message and return None, or return why it is held. Raises what writing it raises."""
+        connection, result = side.connection, side.result
         custodians = self._deliveries.find_recipients(connection, message)
         if not custodians:
             # A message that may have left is never held for findings, as it would pass for never sent.
@@ -319,7 +309,7 @@ class InstructionDispatcher:
             holders = [one.settings for one in self._deliveries.list_holders(connection, message)]
             own_banks = self._deliveries.list_own_banks(message.owner.lei or "")
             return choose_unrouted_hold(connection, holders, message, own_banks)
-        ready = self._prepare(connection, result, message, custodians)
+        ready = self._prepare(side, message, custodians)
         if isinstance(ready, InstructionHold):
             return ready
 
@@ -337,7 +327,7 @@ class InstructionDispatcher:
         is_new = ready.function is Function.NEW
         # The lost ledger may have sent this under the same reference. A new instruction gets here only once
         # its custodian's list is compared.
-        if not is_new and is_in_quarantine(connection):
+        if not is_new and side.is_in_quarantine:
             may_be_known = True
         record, is_in_transit = start_record(connection, ready), False
         if is_new:
@@ -368,13 +358,10 @@ class InstructionDispatcher:
         return now if self._withheld[1] else 0
 
     def _prepare(
-        self,
-        connection: sqlite3.Connection,
-        result: Result,
-        message: SettlementInstruction,
-        custodians: Sequence[Client],
+        self, side: TradeSide, message: SettlementInstruction, custodians: Sequence[Client]
     ) -> SettlementInstruction | InstructionHold:
         """Return a message with its quantity type, units or face amount, or the hold that stops it."""
+        connection, result = side.connection, side.result
         # A cancellation or release is not checked: it only refers to what the custodian has.
         if message.function is not Function.NEW:
             # If it came first, the custodian would reject it as unknown, and then settle the instruction.
@@ -383,7 +370,7 @@ class InstructionDispatcher:
             return restore_quantity_type(message)
 
         # The firm has answered that it instructed this late trade itself, so it would pay twice.
-        if is_instructed_by_hand(connection, result.trade, message.owner.lei or ""):
+        if _is_by_hand(side):
             return BY_HAND
         kind = self._decide_kind(connection, result, message, custodians)
         # Units in place of a face amount, or the reverse, would move the wrong quantity.
@@ -392,11 +379,11 @@ class InstructionDispatcher:
 
         # A replayed instruction may be live already, so `recovery` checks it and asks a person.
         is_checked = not self._deliveries.is_restoring()
-        findings = self._checks.run(connection, result, message, custodians) if is_checked else ()
+        findings = self._checks.run(side, message, custodians) if is_checked else ()
         message = message.model_copy(update={"quantity_type": kind})
         # A cancellation must repeat the type, so it is stored with an instruction that may go live. In
         # quarantine a held one can, by a pairing. A missing type means units, except for a bond.
-        may_go_live = not findings or is_in_quarantine(connection)
+        may_go_live = not findings or side.is_in_quarantine
         needs_stored_type = kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message)
         if may_go_live and needs_stored_type:
             instruction_table.set_content(connection, message.reference, canonical_bytes(message).decode())
@@ -405,22 +392,18 @@ class InstructionDispatcher:
         return message
 
     def check_again(
-        self,
-        connection: sqlite3.Connection,
-        result: Result,
-        queued: SettlementInstruction,
-        custodians: Sequence[Client],
+        self, side: TradeSide, queued: SettlementInstruction, custodians: Sequence[Client]
     ) -> tuple[Finding, ...] | None:
         """Return the reasons for which `_prepare` would hold an instruction now; None if it would write none.
 
         That includes one with another quantity type.
         """
-        if is_instructed_by_hand(connection, result.trade, queued.owner.lei or ""):
+        if _is_by_hand(side):
             return None
         written = restore_quantity_type(queued).quantity_type or QuantityType.UNITS
-        if self._decide_kind(connection, result, queued, custodians) is not written:
+        if self._decide_kind(side.connection, side.result, queued, custodians) is not written:
             return None
-        return self._checks.run(connection, result, queued, custodians)
+        return self._checks.run(side, queued, custodians)
 
     def _decide_kind(
         self,
@@ -479,6 +462,10 @@ class InstructionDispatcher:
             return InstructionHold(HoldReason.UNWRITABLE)
         wrong = (name for name in _details(message) if not _can_write(custodians, _with_only(message, name)))
         return InstructionHold(HoldReason.UNWRITABLE, tuple(wrong))
+
+
+def _is_by_hand(side: TradeSide) -> bool:
+    return side.has_answers and is_instructed_by_hand(side.connection, side.result.trade, side.lei)
 
 
 def _is_wanted(record: InstructionRecord, message: SettlementInstruction) -> bool:

@@ -29,9 +29,8 @@ from node.core.store.archive_table import count_entries
 from node.core.store.due_marks import DueWork, Task, mark_due, unmark
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_failed
-from node.core.store.shared_ids import find_stored_id, list_qualified
+from node.core.store.shared_ids import find_stored_id
 from node.core.store.store import read_setting
-from node.pipeline.history.generations import salt_reference
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import is_queued, queue_public
@@ -74,6 +73,7 @@ from node.pipeline.settlement.records import find_instruction, load_instructions
 from node.pipeline.settlement.silent_custodians import confirm_delivered, list_delivered
 from node.pipeline.settlement.ssi_changes import list_unsettled_trades, review_sent, review_ssi_change
 from node.pipeline.settlement.ssi_disclosure import SsiDisclosure
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.ssis.ssi import SsiUpdate
 from node.pipeline.trade_notes.clearance import Clearance, find_trade
 from node.pipeline.trade_notes.earlier_holds import convert_earlier_holds
@@ -248,52 +248,57 @@ class SettlementInstructor:
         if facts is None:
             return
         held = set[str]()
-        advance_funds = partial(self._advance_funds, connection, lei, trade, facts, held)
+        is_first = only is None and not facts.instructions
+        advance_funds = partial(self._advance_funds, connection, lei, trade, facts, held, is_first=is_first)
         self._deliveries.attempt_batch(connection, advance_funds)
         if held:
             self._disclosure.ask(connection, lei, facts.result, only)
 
     def _advance_funds(
-        self, connection: sqlite3.Connection, lei: str, trade: str, facts: TradeFacts, held: set[str]
+        self,
+        connection: sqlite3.Connection,
+        lei: str,
+        trade: str,
+        facts: TradeFacts,
+        held: set[str],
+        *,
+        is_first: bool,
     ) -> None:
         """Plan and execute each fund. held: gets the keys of the funds whose messages are held."""
-        with self._checks.positions.share_verdict():
-            for key in facts.list_keys():
-                instruct = partial(self._advance_fund, connection, facts, key, held)
-                attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
+        side = TradeSide(connection, facts.result, lei, is_first)
+        for key in facts.list_keys():
+            instruct = partial(self._advance_fund, side, facts, key, held)
+            attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
 
-    def _advance_fund(
-        self, connection: sqlite3.Connection, trade: TradeFacts, key: str, held: set[str]
-    ) -> None:
-        for step in plan(self._facts.load_fund(connection, trade, key)):
-            if self._execute(connection, trade.result, key, step):
+    def _advance_fund(self, side: TradeSide, trade: TradeFacts, key: str, held: set[str]) -> None:
+        for step in plan(self._facts.load_fund(side.connection, trade, key)):
+            if self._execute(side, key, step):
                 held.add(key)
 
-    def _execute(self, connection: sqlite3.Connection, result: Result, key: str, step: Step) -> bool:
+    def _execute(self, side: TradeSide, key: str, step: Step) -> bool:
         """Record a step of a fund's plan, and dispatch it. Return whether it leaves an instruction held."""
-        action, message = step
-        lei = message.owner.lei or ""
+        connection, (action, message) = side.connection, step
         match action:
             case Action.SEND:
-                message = _write_down(connection, result, key, message, Standing.INSTRUCTED)
-                return self._dispatcher.issue(connection, result, message)
+                message = _write_down(side, key, message, Standing.INSTRUCTED)
+                return self._dispatcher.issue(side, message)
             case Action.HOLD:
-                message = _write_down(connection, result, key, message, Standing.INCOMPLETE)
+                message = _write_down(side, key, message, Standing.INCOMPLETE)
                 # The sender records it, or a node with other SSIs would take the instruction for sent.
-                if not is_following(connection, self._deliveries, lei):
+                if not is_following(connection, self._deliveries, side.lei):
                     publish_record(connection, start_record(connection, message))
             case Action.CANCEL:
                 # This standing keeps the replacement back until the custodian confirms the cancellation.
-                instruction_table.mark_cancelling(connection, message.cancels, result.position)
-                self._dispatcher.issue(connection, result, message)
+                instruction_table.mark_cancelling(connection, message.cancels, side.result.position)
+                self._dispatcher.issue(side, message)
             case Action.RELEASE:
-                self._dispatcher.issue(connection, result, message)
+                self._dispatcher.issue(side, message)
             case Action.RETRY | Action.UPDATE:
                 # The custodian has never seen a held instruction, so it changes under the same reference.
                 content = canonical_bytes(message).decode()
                 instruction_table.set_content(connection, message.reference, content)
                 # After UPDATE it lacks required details, so it stays held without an attempt.
-                if action is Action.RETRY and self._dispatcher.send(connection, result, message):
+                if action is Action.RETRY and self._dispatcher.send(side, message):
                     clear_hold(connection, message.reference)
                     return False
             case Action.EXPIRE:
@@ -472,12 +477,14 @@ class SettlementInstructor:
 
 
 def _write_down(
-    connection: sqlite3.Connection, result: Result, key: str, new: SettlementInstruction, standing: Standing
+    side: TradeSide, key: str, new: SettlementInstruction, standing: Standing
 ) -> SettlementInstruction:
     """Record a fund's next instruction, and return it with its final reference. key: an `account_key`."""
-    new = new.model_copy(update={"reference": salt_reference(connection, new.reference, result)})
-    # The broker's trade with another investor may have the same id and fund code.
-    holder = find_instruction(connection, new.reference) if list_qualified(connection, result.trade) else None
+    connection, result = side.connection, side.result
+    if side.salt:
+        new = replace(new, reference=instruction_reference(new.reference, side.salt, 1))
+    # The other trade may have the same fund code too.
+    holder = find_instruction(connection, new.reference) if side.has_shared_id else None
     if holder is not None and holder.trade != result.trade:
         new = replace(new, reference=instruction_reference(new.reference, result.investor, 1))
     content = (canonical_bytes(new).decode(), standing.value, cancellation_reference(new.reference))

@@ -7,18 +7,16 @@ ends it. A correction of the message ends it too.
 For example, a fund moves to another bank while both links are down. The broker's instruction names the old.
 """
 
-import sqlite3
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from canonical.journal.objections import shorten_digest
 from canonical.release.finding import THEIR_OUTDATED_SSI, Finding, Supplier, build_finding
-from canonical.result import Result
 from canonical.settlement.agreed import AgreedFund
 from canonical.settlement.instruction import SettlementInstruction
 from node.pipeline.settlement.contradictions import OUTDATED_SSI
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.trade_notes.clearance import (
-    count_answers,
     find_cleared_position,
     request_clearance,
     start_request,
@@ -26,19 +24,16 @@ from node.pipeline.trade_notes.clearance import (
 
 
 def share_outdated_details(
-    connection: sqlite3.Connection,
-    result: Result,
-    fund: AgreedFund | None,
-    new: SettlementInstruction,
-    own: Iterable[Finding],
+    side: TradeSide, fund: AgreedFund | None, new: SettlementInstruction, own: Iterable[Finding]
 ) -> Iterator[Finding]:
     """Tell the counterparty whether the owner's details are outdated, and yield a finding if its own are.
 
     own: the findings about the instruction's parties.
     """
     is_outdated = any(one.code == OUTDATED_SSI and not one.values for one in own)
-    if fund is None or not (is_outdated or count_answers(connection, result.trade)):
+    if fund is None or not (is_outdated or side.has_answers):
         return
+    connection, result = side.connection, side.result
     for role, source in fund.stated_in.items():
         subject = shorten_digest(f"{source} {fund.account.code}")
         note = start_request(connection, result, new, role, OUTDATED_SSI, subject)

@@ -13,7 +13,6 @@ firm asks to cancel, reduce or reallocate, or with `ask_about_further_trades`.
 import sqlite3
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial
 from itertools import chain
@@ -88,6 +87,7 @@ from node.pipeline.settlement.manual_funds import list_manual_funds
 from node.pipeline.settlement.order_budget import iter_beyond_order
 from node.pipeline.settlement.rebookings import Figures, RebookingFinder, list_figures
 from node.pipeline.settlement.records import load_instructions
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.trade_notes.clearance import (
     find_cleared_position,
     request_clearance,
@@ -102,36 +102,24 @@ class PositionCheck:
         self._facts = facts
         self._network_state = network_state
         self._deliveries = deliveries
-        self._verdicts: dict[bool, list[Finding]] | None = None  # by `asks_always`
         # Of the last result, by name. Custodians confirm cancellations fund by fund, each with a check.
         self._funds: tuple[str, list[str]] = ("", [])
         self._figures: tuple[str, Figures] = ("", set())
 
-    @contextmanager
-    def share_verdict(self) -> Iterator[None]:
-        """Compare with other trades only once, while the funds of one side of a trade are checked."""
-        self._verdicts = {}
-        try:
-            yield
-        finally:
-            self._verdicts = None
-
-    def check(
-        self, connection: sqlite3.Connection, result: Result, new: SettlementInstruction, *, asks_always: bool
-    ) -> list[Finding]:
+    def check(self, side: TradeSide, new: SettlementInstruction, *, asks_always: bool) -> list[Finding]:
         """List why an instruction must wait, if it must. asks_always: the firm accepts no proof.
 
         A trade with an open request waits, because its instruction could settle before it is cancelled. For
         example, a replacement becomes due while the broker asks to bust the trade. It leaves only if the
         manager rejects that.
         """
+        connection, result, verdicts = side.connection, side.result, side.position_findings
         if isinstance(change := self._deliveries.find_record(connection, change_key(result.trade)), Change):
             if (answerer := self._find_answerer(connection, result.trade)) is Supplier.BOTH:
                 return [build_finding(OWN_REQUEST, answerer, text="both_requested")]
             return [build_finding(OWN_REQUEST, answerer, firm=change.by.value)]
-        if (source := self._find_unconfirmed_decrease(connection, result, new)) is not None:
+        if not side.is_first and (source := self._find_unconfirmed_decrease(connection, result, new)):
             return [self._describe_wait(connection, new, source)]
-        verdicts = {} if self._verdicts is None else self._verdicts
         if asks_always not in verdicts:
             verdicts[asks_always] = self._check_trade(connection, result, new, asks_always=asks_always)
         return verdicts[asks_always]

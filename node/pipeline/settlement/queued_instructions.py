@@ -12,11 +12,11 @@ import sqlite3
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from enum import Enum, auto
-from functools import partial
+from functools import cache, partial
 from itertools import groupby
+from typing import TypeAlias
 
 from canonical.release.finding import Finding
-from canonical.result import Result
 from canonical.settlement.next_step import Standing, list_changes
 from canonical.settlement.plan import Action, plan
 from node.consortium.network_state.state import NetworkState
@@ -24,7 +24,6 @@ from node.core.store import attempt_table, instruction_table
 from node.core.store.archive_table import count_entries
 from node.core.store.attempt_table import AttemptState
 from node.core.store.internal_errors import raise_error_alarm
-from node.core.store.position_reader import has_changing_neighbour
 from node.core.store.set_aside import savepoint
 from node.pipeline.history.catch_ups import list_catch_ups
 from node.pipeline.outbound.attempt import SendAttempt
@@ -36,12 +35,15 @@ from node.pipeline.settlement.final_results import last_final_result
 from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.queued_copies import CopyReview
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.settlement.withdrawals import (
     drop_messages,
     is_overdue,
     is_withdrawing,
     withdraw_queued,
 )
+
+_SideOpener: TypeAlias = Callable[[str, str], TradeSide | None]  # by LEI and trade
 
 
 class _Verdict(Enum):
@@ -97,14 +99,13 @@ class QueueReview:
             first = find_instruction(connection, same[0])
             if first is not None and _attempt(connection, client, first, self._is_undisturbed):
                 leaving.update(same)
-        review = partial(self._review, client=client)
         records = {one: find_instruction(connection, one) for one in references if one not in leaving}
         for _, trade in groupby(records.items(), key=lambda one: one[1] and one[1].trade):
-            with self._checks.positions.share_verdict():
-                for reference, record in trade:
-                    # Without a record its day is destroyed, and nothing is left to check it against.
-                    if record is None or _attempt(connection, client, record, review):
-                        leaving.add(reference)
+            review = partial(self._review, client=client, open_side=cache(partial(_open_side, connection)))
+            for reference, record in trade:
+                # Without a record its day is destroyed, and nothing is left to check it against.
+                if record is None or _attempt(connection, client, record, review):
+                    leaving.add(reference)
         return leaving
 
     def keep_copies(self, connection: sqlite3.Connection, batch: Sequence[SendAttempt]) -> bool:
@@ -113,15 +114,12 @@ class QueueReview:
 
     def _is_undisturbed(self, connection: sqlite3.Connection, record: InstructionRecord) -> bool:
         """Return whether an unchanged trade is in time, and no other message or trade can be against it."""
-        result = last_final_result(connection, record.trade)
-        return not (
-            result is None
-            or is_overdue(self._network_state.now, record, queued=0)
-            or any(self._checks.conflicts.check(connection, result, record.instruction.role, ()))
-            or has_changing_neighbour(connection, record.instruction.reference)
-        )
+        side = _open_side(connection, record.institution, record.trade)
+        return side is not None and not self._checks.may_fail_now(side, record)
 
-    def _review(self, connection: sqlite3.Connection, record: InstructionRecord, client: str) -> bool:
+    def _review(
+        self, connection: sqlite3.Connection, record: InstructionRecord, client: str, open_side: _SideOpener
+    ) -> bool:
         """Act on the verdict about an instruction, and return whether it may leave."""
         reference, sp = record.instruction.reference, self._deliveries.sp
         # A copy of the queue, from a former host or node, has brought it back.
@@ -138,7 +136,7 @@ class QueueReview:
         if not (unasked := [one for one in rows if one.state is not AttemptState.APPROVED]):
             return True
 
-        verdict = self._decide(connection, client, record, min(one.queued for one in unasked))
+        verdict = self._decide(client, record, min(one.queued for one in unasked), open_side)
         if verdict in (_Verdict.LEAVE, _Verdict.STAY):
             return verdict is _Verdict.LEAVE
         if not withdraw_queued(connection, self._network_state.now, sp, record) and verdict is _Verdict.STOP:
@@ -147,7 +145,7 @@ class QueueReview:
         return False
 
     def _decide(
-        self, connection: sqlite3.Connection, client: str, record: InstructionRecord, queued: int
+        self, client: str, record: InstructionRecord, queued: int, open_side: _SideOpener
     ) -> _Verdict:
         # Its trade is cancelled or amended.
         if record.standing is not Standing.INSTRUCTED:
@@ -156,19 +154,16 @@ class QueueReview:
         if is_overdue(self._network_state.now, record, queued):
             return _Verdict.STOP
         # A later result may cancel it, once both sides' nodes have attested that.
-        result = last_final_result(connection, record.trade)
-        if result is None:
+        if (side := open_side(record.institution, record.trade)) is None:
             return _Verdict.STAY
-        findings = self._check(connection, client, record, result)
+        findings = self._check(side, client, record)
         if findings is None or not all(one.is_of_position for one in findings):
             return _Verdict.STOP
         return _Verdict.WAIT if findings else _Verdict.LEAVE
 
-    def _check(
-        self, connection: sqlite3.Connection, client: str, record: InstructionRecord, result: Result
-    ) -> tuple[Finding, ...] | None:
+    def _check(self, side: TradeSide, client: str, record: InstructionRecord) -> tuple[Finding, ...] | None:
         """Return the reasons to hold an instruction now; None if the plan has no such one for this client."""
-        queued = record.instruction
+        connection, result, queued = side.connection, side.result, record.instruction
         recipients = self._deliveries.find_recipients(connection, queued)
         # Its fund has moved to another custodian.
         if all(one.name != client for one in recipients):
@@ -185,7 +180,13 @@ class QueueReview:
         steps = plan(self._facts.load_fund(connection, replace(facts, instructions=without), record.fund_key))
         if [step.action for step in steps] != [Action.SEND] or list_changes(steps[0].message, queued):
             return None
-        return self._dispatcher.check_again(connection, result, queued, recipients)
+        return self._dispatcher.check_again(side, queued, recipients)
+
+
+def _open_side(connection: sqlite3.Connection, lei: str, trade: str) -> TradeSide | None:
+    """Return a side at its trade's last result; None while that is not final."""
+    result = last_final_result(connection, trade)
+    return TradeSide(connection, result, lei) if result is not None else None
 
 
 def _attempt(

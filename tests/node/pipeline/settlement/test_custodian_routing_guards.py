@@ -9,6 +9,7 @@ from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.settlement.checks import InstructionChecks
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.holds import find_hold, format_hold
+from node.pipeline.settlement.trade_side import TradeSide
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, next_decision_number
 
 OTHER, THIRD = "SAFEJPJT", "TRSTJPJT"
@@ -27,7 +28,7 @@ def issue(case, message) -> str:
     """Decide a message. Return each receiver with the address and account in its bytes, or else the hold."""
     checks = InstructionChecks(case.state, case.deliveries, case.loader)
     InstructionDispatcher(case.state, case.deliveries, case.loader, checks).issue(
-        case.store, case.result, message
+        TradeSide(case.store, case.result, INVESTOR), message
     )
     sent = [
         " ".join(
