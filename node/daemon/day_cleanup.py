@@ -79,7 +79,7 @@ class DayCleanup:
                     await self._clean(lei, days)
             if is_retry and self._tried:
                 await self._store.write(_expire_unanswered)
-            await asyncio.sleep(look_seconds)
+            await self._store.rest(look_seconds)
 
     async def _clean(self, lei: str, destroyed: Collection[datetime.date]) -> None:
         state, deferred = self._handlers.network_state, await self._store.write(list_deferred_shreds)

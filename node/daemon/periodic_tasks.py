@@ -132,7 +132,7 @@ class PeriodicTasks:
         rank = members.index(self._sp) if self._sp in members else len(members)
         await asyncio.sleep(rank * self._pace.stagger)
         while True:
-            await asyncio.sleep(self._pace.look)
+            await self._store.rest(self._pace.look)
             await self._store.write(self._handlers.checkpoints.sign)
             self._queued.set()
 
@@ -196,7 +196,7 @@ class PeriodicTasks:
                 for day in days:
                     if self._ring.has_day(lei, day) and self._cleanup.has_tried(lei, day):
                         await self._destroy(lei, day)
-            await asyncio.sleep(self._pace.look)
+            await self._store.rest(self._pace.look)
 
     async def _destroy(self, lei: str, day: datetime.date) -> None:
         """Destroy a day's key, once the store's WAL no longer holds the purged data."""
@@ -213,23 +213,23 @@ class PeriodicTasks:
     async def _end_waits(self) -> None:
         while True:
             has_more = await self._write(self._release_overdue)
-            await asyncio.sleep(self._pace.look * (AGAIN if has_more else 1))
+            await self._store.rest(self._pace.look * (AGAIN if has_more else 1))
 
     async def _remind(self) -> None:
         """Send reminders of open trades after a deadline, and poll faster while any remain."""
         while True:
             has_reminded = await self._write(self._reminders.poll)
-            await asyncio.sleep(self._pace.look * (AGAIN if has_reminded else 1))
+            await self._store.rest(self._pace.look * (AGAIN if has_reminded else 1))
 
     async def _follow_custodians(self) -> None:
         while True:
             await self._write(self._look_after_custodians)
-            await asyncio.sleep(self._pace.look)
+            await self._store.rest(self._pace.look)
 
     async def _take_due_work(self) -> None:
         """Take one portion for each job, so that all other jobs of the writer get their turn in between."""
         while True:
-            await asyncio.sleep(self._pace.look)
+            await self._store.rest(self._pace.look)
             while self._store.read(list_lanes):
                 if not await self._write(self._handlers.instructing.take_portion):
                     await asyncio.sleep(self._pace.look * AGAIN)  # the ledger is behind

@@ -400,6 +400,12 @@ def count_waiting(connection: sqlite3.Connection) -> dict[str, int]:
     return dict(fetch_all(connection, declare(query, "delivery")))
 
 
+def has_undelivered(connection: sqlite3.Connection, client: str) -> bool:
+    """Return whether a client's queue has any delivery, even one that cannot go out now."""
+    query = "SELECT 1 FROM delivery WHERE client = ? AND delivered IS NULL LIMIT 1"
+    return bool(fetch_all(connection, declare(query, "delivery"), client))
+
+
 def next_waiting(connection: sqlite3.Connection, client: str, limit: int, after: int = 0) -> list[Any]:
     """Return number, id, client, kind, bytes and the answered origin of the deliveries after a number."""
     query = f"""SELECT number, id, client, kind, expand(bytes),

@@ -31,6 +31,7 @@ from typing import Any, TypeVar
 
 import structlog
 
+from adapters.clock import monotonic
 from node.core.store.archived_days import read_store
 from node.core.store.connections import BUSY_SECONDS
 from node.core.store.connections import fetch_all as fetch_all  # noqa: PLC0414 - also imported from here
@@ -78,6 +79,8 @@ JobResult = tuple["asyncio.Future[Any]", Any, BaseException | None]
 
 JOBS_PER_COMMIT_MAX = 256
 READERS_SECONDS = 0.1  # how long truncating the log waits for readers, which blocks writes
+IDLE_SECONDS = 60.0  # without a change, after which the node counts as idle
+IDLE_PAUSE_SECONDS = 5.0  # so much later an idle node notices that a deadline has passed
 _WILDCARD = re.compile(r"[*?\[]")
 
 log = structlog.get_logger(__name__)
@@ -126,6 +129,7 @@ class Store:
         self._handing_over = threading.Lock()
         self._damage: StoreDamagedError | None = None
         self._turn = WriteLock(path.parent)
+        self._mark, self._changed_at, self._changed = (0, 0), monotonic(), asyncio.Event()
         self._jobs: SimpleQueue[PendingJob | None] = SimpleQueue()
         self._connection: sqlite3.Connection | None = None
         self._reader: sqlite3.Connection | None = None
@@ -185,6 +189,22 @@ class Store:
             if isinstance(store_error, StoreDamagedError):
                 self._damage = store_error
             raise store_error from error
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no process has changed the store for IDLE_SECONDS."""
+        return monotonic() - self._changed_at > IDLE_SECONDS
+
+    async def rest(self, seconds: float) -> None:
+        """Sleep between two polls of the store. If it is idle, sleep on until it changes, or for a pause.
+
+        A command's change is noticed with the next write, which the node's sign of life makes each second.
+        """
+        await asyncio.sleep(seconds)
+        if self.is_idle:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(IDLE_PAUSE_SECONDS):
+                    await self._changed.wait()
 
     @property
     def has_waiting_jobs(self) -> bool:
@@ -265,12 +285,23 @@ class Store:
             ends = [self._run(job, future, is_first=not number) for number, (job, future) in enumerate(batch)]
             if (last := self.before_commit) is not None:
                 last(self._connection)
+            # SQLite counts this connection's changes and those of other processes separately.
+            mark = self._connection.total_changes, fetch_all(self._connection, "PRAGMA data_version")[0][0]
             self._connection.execute("COMMIT")
         except (sqlite3.Error, StoreError):
             with suppress(sqlite3.Error):  # SQLite may have rolled back already
                 self._connection.execute("ROLLBACK")
             raise
+        if mark != self._mark and self._loop is not None:
+            self._mark = mark
+            with suppress(RuntimeError):  # the loop may be closed by now
+                self._loop.call_soon_threadsafe(self._note_change)
         return ends
+
+    def _note_change(self) -> None:
+        self._changed_at = monotonic()
+        self._changed.set()
+        self._changed.clear()
 
     def _rehearse(self, batch: list[PendingJob]) -> list[JobResult]:
         assert self._connection is not None

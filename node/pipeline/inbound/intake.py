@@ -270,7 +270,7 @@ class MessageIntake:
     async def watch_parts(self) -> None:
         """Report missing parts of multi-message trades to their clients, until cancelled."""
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await self._store.rest(LOOK_SECONDS)
             if self._store.read(self._is_suspended):  # the missing parts may be among the unread messages
                 continue
             async with self._reading:
@@ -287,7 +287,7 @@ class MessageIntake:
             await caught_up.wait()  # the ledger may show that a lost host has ended their wait
             async with self._reading:
                 is_busy = not self._store.read(self._is_suspended) and await self._resume_waiting()
-            await asyncio.sleep(0 if is_busy else LOOK_SECONDS)
+            await self._store.rest(0 if is_busy else LOOK_SECONDS)
 
     async def _resume_waiting(self) -> bool:
         """Check one batch of arrivals with waiting messages; return whether any was due."""

@@ -245,6 +245,8 @@ class DeliverySender:
         served, read = self._clients[client], self._store.read
         seconds = collects(client) if collects is not None else None
         after, pause = (queue.after, queue.find_pause()) if queue is not None else (0, None)
+        if not read(partial(delivery_table.has_undelivered, client=client)):
+            return SendPlan((), (), ()), pause
         if seconds is None:
             bundles, again = read(partial(_queued, client=client, after=after)), None
         else:

@@ -33,7 +33,7 @@ from adapters.errors import YakujoError
 from node.core.base.exit_codes import STOPPED
 from node.core.ledger.block import Block, head_digest
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
-from node.core.store.store import Store, drop_setting, read_setting
+from node.core.store.store import IDLE_PAUSE_SECONDS, Store, drop_setting, read_setting
 from node.pipeline.history.after_restore import (
     mark_delivered_so_far,
     mark_repeated_so_far,
@@ -265,7 +265,7 @@ class Publisher:
             flights = flights or await self._store.write(self._flights.load_or_build)
             if not flights:
                 with suppress(TimeoutError):  # a command may have queued something from another process
-                    async with asyncio.timeout(LOOK_SECONDS):
+                    async with asyncio.timeout(IDLE_PAUSE_SECONDS if self._store.is_idle else LOOK_SECONDS):
                         await self._changed.wait()
                 continue
             try:

@@ -51,7 +51,7 @@ class DivergenceFinder:
                 with suppress(LedgerUnavailableError, PeerResponseError):  # retried shortly
                     position = await self.first_difference(sp, size)
                     await self._store.write(partial(_add_position_to_alarm, sp=sp, position=position))
-            await asyncio.sleep(LOOK_SECONDS)
+            await self._store.rest(LOOK_SECONDS)
 
     async def first_difference(self, sp: str, size: int) -> int | None:
         """The first position at which the trees of `size` entries differ; None where they do not."""
