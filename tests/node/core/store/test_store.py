@@ -5,13 +5,14 @@ import sqlite3
 import stat
 import threading
 from collections.abc import AsyncIterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
 import pytest
 from scenes.tooling.waits import while_progressing
 
+from node.core.store.connections import connect
 from node.core.store.store import (
     STORE_FILE,
     OneStatement,
@@ -185,3 +186,33 @@ async def test_settings_are_found_by_any_glob_pattern(store: Store, pattern: str
     for name in ("u/ab", "t/\U0010ffff", "t/b", "t/ab", "t/a", "t/", "t"):
         await store.write(partial(save_setting, name=name, value="1"))
     assert list(store.read(partial(settings_matching, pattern=pattern))) == expected
+
+
+@pytest.mark.parametrize("writer", ["node", "command"])
+async def test_a_poll_of_an_idle_store_waits_until_any_process_changes_it(store, monkeypatch, writer):
+    monkeypatch.setattr("node.core.store.store.IDLE_SECONDS", -1)
+    monkeypatch.setattr("node.core.store.store.IDLE_PAUSE_SECONDS", 3_600)
+    await store.write(keeping("first"))
+    resting = asyncio.create_task(store.rest(0))
+    for _ in range(3):
+        await store.write(lambda _: None)
+    assert not resting.done()
+
+    if writer == "node":
+        await store.write(keeping("second"))
+    else:
+        with closing(connect(store.path)) as other:
+            save_setting(other, "second", "kept")
+        await store.write(lambda _: None)
+    async with while_progressing():
+        await resting
+
+
+async def test_a_poll_goes_on_while_the_store_is_busy_and_after_a_pause(store, monkeypatch):
+    monkeypatch.setattr("node.core.store.store.IDLE_SECONDS", 3_600)
+    monkeypatch.setattr("node.core.store.store.IDLE_PAUSE_SECONDS", 3_600)
+    async with while_progressing():
+        await store.rest(0)
+        monkeypatch.setattr("node.core.store.store.IDLE_SECONDS", -1)
+        monkeypatch.setattr("node.core.store.store.IDLE_PAUSE_SECONDS", 0.01)
+        await store.rest(0)
