@@ -15,8 +15,9 @@ Parsing:
     long_arrivals                     arrivals with many messages, a slice in each turn
 
 Deciding and storing:
-    processor, item_records           store parsed messages, and record them in the history
-    arrival_progress                  which of an arrival's messages are still to be processed
+    processor                         the route of a parsed message: read, resolve, place, and queue or answer
+    item_records                      records a message in the history
+    arrival_progress                  an arrival's state, and which of its messages are still to be processed
     register                          gives each reference its one name on the ledger, before all else
     resends                           recognises and answers resent messages
     replayed_messages                 holds what a link replays after a recovery, if its first verdict is lost

@@ -2,13 +2,22 @@
 
 import sqlite3
 from collections.abc import Mapping, Sequence
+from enum import StrEnum
 
 from node.core.store import raw_table
 from node.core.store.part_table import is_held
 from node.pipeline.clients.client import Client
 from node.pipeline.inbound.failed_messages import FailedMessage, build_unparsed_failure
-from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.inbound.stored_sources import ReadItem
+
+
+class ArrivalState(StrEnum):
+    """The stored state of an arrival, and what each of its messages adds to that."""
+
+    STORED = "stored"  # not yet read
+    HELD = "held"  # it waits for other parts, or for a code
+    ANSWERED = "answered"  # or only recorded: nothing of it goes to the ledger
+    ORDERED = "ordered"  # it is in the outbox or on the ledger
 
 
 def select_unprocessed(
@@ -31,7 +40,10 @@ def select_unprocessed(
     return [(n, item) for n, item in enumerate(items) if item.source in wanted]
 
 
-def save_state(connection: sqlite3.Connection, raw: int, states: set[str]) -> None:
+def save_state(connection: sqlite3.Connection, raw: int, states: set[ArrivalState]) -> None:
     """Set an arrival's state from those of its messages. The batch's end releases it if none is held."""
-    is_open = "ordered" not in states and (HELD in states or is_held(connection, raw))
-    raw_table.set_state(connection, raw, "ordered" if "ordered" in states else HELD if is_open else ANSWERED)
+    if ArrivalState.ORDERED in states:
+        raw_table.set_state(connection, raw, ArrivalState.ORDERED)
+    else:
+        is_open = ArrivalState.HELD in states or is_held(connection, raw)
+        raw_table.set_state(connection, raw, ArrivalState.HELD if is_open else ArrivalState.ANSWERED)

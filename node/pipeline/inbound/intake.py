@@ -226,10 +226,7 @@ class MessageIntake:
                 connection, client, f"unread:{origin}", now, digest, raw, state="answered"
             )
             if number is not None:
-                with self._processor.open_batch():
-                    self._processor.process_item(
-                        connection, StoredArrival(number, client, digest, raw), 0, item
-                    )
+                self._processor.answer_unread(connection, StoredArrival(number, client, digest, raw), item)
 
         await self._store.write(job)
         self._changed.set()

@@ -24,6 +24,7 @@ from node.pipeline.history.message_state import read_local_echoes
 from node.pipeline.history.references import resolve
 from node.pipeline.history.versions import Messages
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, list_sources
+from node.pipeline.inbound.arrival_progress import ArrivalState
 from node.pipeline.inbound.steps.link_changes import build_receipt, open_sent_trades
 from node.pipeline.inbound.steps.seen_versions import SeenVersions
 from node.pipeline.tables.block_rows import (
@@ -58,19 +59,19 @@ def apply_keyed_rows(
     client: Client,
     parser: MessageParser,
     ready: ParsedSubmission,
-    process: Callable[[ParsedSubmission | DirectReply], str],
+    route: Callable[[ParsedSubmission], ArrivalState],
     record: Callable[[SupersededMessage], None],
-) -> str:
-    """Submit the blocks that a group changes, or answer it. Return the state of its arrival."""
+) -> ArrivalState | DirectReply:
+    """Route the blocks that a group changes, and return its arrival's state; or else the group's reply."""
     group = KeyedRows.model_validate_json(ready.echo[KEYED_ROWS])
     submission = with_cited_relationship(connection, ready.submission, parser.directory)
     if isinstance(submission, Problem):
-        return process(reject_valid_message(client, ready, submission))
+        return reject_valid_message(client, ready, submission)
     parties = {"broker": submission.messages[0].broker, "investor": submission.messages[0].investor}
     for number, part in group.parts.items():
         messages, problems = _resolve_part(parser, submission.sender, part)
         if problems:
-            return process(reject_valid_message(client, ready, problems[0]))
+            return reject_valid_message(client, ready, problems[0])
         group.parts[number] = tuple(one.model_copy(update=parties) for one in messages)
     ready = replace(ready, submission=submission)
     cancelled = _take_block_cancellation(connection, client, ready, group)
@@ -79,14 +80,13 @@ def apply_keyed_rows(
         blocks = [*cancelled, *changes.rebuild()]
     except BlockError as error:
         changes.note_early_cancellations()
-        return process(changes.reject(error))
-    state = ""
+        return changes.reject(error)
     for block in blocks:
-        if (own := process(block)) != "ordered":  # a row must not join a block before it has left another
-            return state or own
-        state = own
+        # A row must not join a block before it has left another.
+        if (state := route(block)) is not ArrivalState.ORDERED:
+            return state if block is blocks[0] else ArrivalState.ORDERED
     changes.note_taken()
-    return state or process(changes.build_receipt())
+    return ArrivalState.ORDERED if blocks else changes.build_receipt()
 
 
 def resolve_citation(

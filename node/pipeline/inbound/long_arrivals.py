@@ -20,6 +20,7 @@ from node.pipeline.clients.table_client import TableClient
 from node.pipeline.clients.unapplied_messages import save_file_rest
 from node.pipeline.history.message_state import find_processed_sources
 from node.pipeline.history.waiting_messages import list_in_arrival
+from node.pipeline.inbound.arrival_progress import ArrivalState
 from node.pipeline.inbound.failed_messages import read_references
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
@@ -49,7 +50,7 @@ class SliceCursor:
         self.known = find_processed_sources(connection, [raw.id])
         stored = self.known.get(raw.id, set()) | {one.source for one in list_in_arrival(connection, raw.id)}
         self._numbers = [number for number, one in enumerate(self.items) if one.source not in stored]
-        self.states = {"ordered"} if len(self._numbers) < len(items) else set[str]()
+        self.states = {ArrivalState.ORDERED} if len(self._numbers) < len(items) else set[ArrivalState]()
         self._start = self._end = 0
 
     def iter_slice(self, connection: sqlite3.Connection, size: int) -> Iterator[int]:

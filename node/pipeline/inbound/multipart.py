@@ -27,7 +27,6 @@ from node.pipeline.history.message_state import link_parts
 from node.pipeline.history.references import resolve
 
 _DIGITS_MAX = len(str(PARTS_MAX))
-HELD, ANSWERED = "held", "answered"
 KEPT_BYTES_MAX = 1_000_000
 """The most raw bytes of waiting parts to cache decoded; they take about 20 times that in memory."""
 

@@ -27,11 +27,11 @@ from node.pipeline.history import waiting_messages
 from node.pipeline.history.message_state import MessageState, is_processed, mark_superseded, record_message
 from node.pipeline.history.references import ResolvedReference, resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
+from node.pipeline.inbound.arrival_progress import ArrivalState
 from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.doubts.keeper import DoubtDesk
 from node.pipeline.inbound.failed_messages import list_replaced
 from node.pipeline.inbound.fast_path import UnchangedSubmission
-from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.part_records import CancellationRequest, DroppedPart
 from node.pipeline.inbound.part_replies import reject_set_key
@@ -191,7 +191,7 @@ class WaitingGate:
         for one in early:
             drop_parts(connection, one)
             self.end(connection, one)
-            raw_table.release_held(connection, ANSWERED, one.raw)
+            raw_table.release_held(connection, ArrivalState.ANSWERED, one.raw)
             text = CodedText("waiting_too_early", reference=new.outline.reference)
             self._queue(connection, one, reject_waiting(client, one, text, Rule.UNKNOWN_REFERENCE))
         return [one for one in related if one not in early]
@@ -398,7 +398,7 @@ class WaitingGate:
                 self._drop_held(connection, one, outline.reference, is_cancelled=is_cancelled)
             self.end(connection, one)
             note_follower(connection, one)
-            raw_table.release_held(connection, ANSWERED, one.raw)
+            raw_table.release_held(connection, ArrivalState.ANSWERED, one.raw)
             if (one.outline.content or one.source) != (outline.content or new.source):
                 is_named = outline.target == one.outline.reference != outline.reference
                 old = SupersededMessage(

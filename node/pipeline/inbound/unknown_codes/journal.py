@@ -30,7 +30,7 @@ from node.pipeline.history.message_state import (
     record_message,
 )
 from node.pipeline.history.waiting_messages import SupersededMessage, WaitingMessage
-from node.pipeline.inbound.multipart import ANSWERED, HELD
+from node.pipeline.inbound.arrival_progress import ArrivalState
 from node.pipeline.publishing.outbox import queue_record
 from node.pipeline.publishing.standby_updates import join_records, split_update
 
@@ -120,7 +120,7 @@ def drop_parts(connection: sqlite3.Connection, one: WaitingMessage, number: int 
     held = part_table.list_held(connection, one.group, number)
     part_table.drop(connection, one.group, [part.number for part in held])
     for part in held:
-        raw_table.release_held(connection, ANSWERED, part.raw)
+        raw_table.release_held(connection, ArrivalState.ANSWERED, part.raw)
 
 
 def _restore_end(connection: sqlite3.Connection, one: WaitingMessage, *, rejects_again: bool) -> None:
@@ -130,7 +130,7 @@ def _restore_end(connection: sqlite3.Connection, one: WaitingMessage, *, rejects
         return
     waiting_messages.delete(connection, one)
     is_ordered = is_processed(connection, one.source, one.client)
-    raw_table.release_held(connection, "ordered" if is_ordered else ANSWERED, one.raw)
+    raw_table.release_held(connection, ArrivalState.ORDERED if is_ordered else ArrivalState.ANSWERED, one.raw)
 
 
 def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str, at: int) -> None:
@@ -138,7 +138,8 @@ def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str
     old = SupersededMessage.model_validate_json(detail)
     if client not in find_senders(connection, old.source):
         origin, state, name = f"{at}:{old.source}", MessageState.ANSWERED, old.outline.reference
-        if raw := raw_table.insert(connection, client, origin, at, raw_table.NOTHING, b"", state=ANSWERED):
+        ended = ArrivalState.ANSWERED
+        if raw := raw_table.insert(connection, client, origin, at, raw_table.NOTHING, b"", state=ended):
             record_message(
                 connection, old.source, client, state, mapping="", echo={}, raw=raw, reference=name
             )
@@ -148,7 +149,7 @@ def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str
             for part in part_table.list_held(connection, group, old.outline.number):
                 if part.reference == old.outline.reference:
                     part_table.drop(connection, group, [part.number])
-                    raw_table.release_held(connection, ANSWERED, part.raw)
+                    raw_table.release_held(connection, ArrivalState.ANSWERED, part.raw)
 
 
 def _restore_arrival(
@@ -159,7 +160,7 @@ def _restore_arrival(
     digest = hashlib.sha256(content).hexdigest()
     raw = raw_table.find(connection, client, origin)
     if raw is None:
-        raw = raw_table.insert(connection, client, origin, received, digest, content, state=HELD)
+        raw = raw_table.insert(connection, client, origin, received, digest, content, state=ArrivalState.HELD)
         assert raw is not None
     elif raw_table.read_column(connection, raw, "digest") == raw_table.NOTHING:
         raw_table.restore_bytes(connection, raw, digest, content)
