@@ -1,8 +1,9 @@
 """Count near matches once in cash totals.
 
 A near match is two unpaired trades, one from each side, that differ in one term. Both are in the stored
-totals; here each fund's amount counts as if they were paired. A correction that the institution sent as a new
-trade also counts once.
+totals; here each fund's amount counts as if they were paired. If a fund pays 100,000 by its manager's trade
+and 101,000 by the broker's, the manager's total "open" has 100,000, and "theirs" 101,000.
+A correction that the institution sent as a new trade also counts once.
 """
 
 import sqlite3
@@ -12,7 +13,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from pydantic_core import from_json
 
@@ -24,15 +25,17 @@ from node.pipeline.trade_view.pairing import find_corrected, find_near_matches
 from node.pipeline.trade_view.trade_summary import OPEN
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import CashLine, CashTotals
+from node.reporting.trade_index.cash_flows import CashFlow
 from node.reporting.trade_index.own_columns import find_role, own_column
 
 _IS_OPEN: Final = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # must match the partial index
-_ALONE: Final = f"""
-    SELECT id, settlement_date, broker, investor, facts, funds,
-        trade_date, coalesce(japan_code, isin), quantity
+# The first of `facts` is the side, and the sixth lists the roles that have sent a message.
+_UNPAIRED: Final = f"""
+    SELECT id, settlement_date, quantity, funds, facts ->> '$[5][0]',
+        broker, investor, facts ->> 0, trade_date, coalesce(japan_code, isin)
     FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)
     WHERE trade_date <= ? AND {_IS_OPEN} AND status = '{TradeStatus.UNMATCHED.value}'
-    AND ? IN (broker, investor)
+    AND ? IN (broker, investor) AND json_array_length(facts, '$[5]') = 1
 """  # noqa: S608 - constants
 _PAIRED: Final = f"""
     SELECT DISTINCT broker, investor, {{facts}} ->> 0, trade_date, coalesce({{japan_code}}, {{isin}})
@@ -41,26 +44,46 @@ _PAIRED: Final = f"""
     AND ? IN (broker, investor)
 """  # noqa: S608 - constants
 
-_Place = tuple[date, str, str, str]  # a cash line's day, investor, account and currency
-_Amounts = dict[str, list[tuple[str, str | None]]]  # by account, each with its currency
+
+class _IndexedDeal(NamedTuple):
+    """The terms that a correction keeps. trade_date: an ordinal."""
+
+    broker: str
+    investor: str
+    side: str
+    trade_date: int
+    security: str
 
 
-class _Half(NamedTuple):
-    """An unpaired trade. terms: the values compared to find near matches."""
+class _UnpairedTrade(NamedTuple):
+    """A trade that only one firm has sent. funds: its cash flows as JSON, which few queries need."""
 
     id: str
     settles: date
-    investor: str
-    terms: Sequence[object]
-    flows: list[list[Any]]
+    deal: _IndexedDeal
+    quantity: int | None
+    funds: str
 
-    def amounts(self, *standings: str) -> _Amounts:
-        """Return each fund's cash flows that have one of these standings."""
-        found: _Amounts = defaultdict(list)
-        for standing, account, currency, amount, _ in self.flows:
-            if standing in standings:
-                found[account].append((currency, amount))
+    def read_flows(self, standings: Sequence[str]) -> dict[str, list[CashFlow]]:
+        """Return the cash flows that have one of these standings, by account."""
+        found = defaultdict[str, list[CashFlow]](list)
+        for flow in map(CashFlow._make, from_json(self.funds)):
+            if flow.standing in standings:
+                found[flow.account].append(flow)
         return found
+
+    def list_near_keys(self) -> list[tuple[object, ...]]:
+        """List its terms with each left out in turn. Trades that differ in at most one term share a key."""
+        broker, investor, side, day, security = self.deal
+        return [
+            (broker, investor, "any side", day, security, self.quantity),
+            (broker, investor, side, "any day", security, self.quantity),
+            (broker, investor, side, day, "any security", self.quantity),
+            (broker, investor, side, day, security, "any quantity"),
+        ]
+
+
+_UnpairedById = Mapping[str, _UnpairedTrade]
 
 
 def deduplicate_cash(
@@ -69,60 +92,16 @@ def deduplicate_cash(
     """Return cash lines without amounts that near matches count twice. Trade counts are unchanged."""
     if not any(line.open.trades for line in lines):
         return list(lines)
-    found = {_place(line): line for line in lines}
+    keys = ((one.settlement_date, one.investor, account_key(one.account), one.currency) for one in lines)
+    found = dict(zip(keys, lines, strict=True))
     reader = Role.INVESTOR if institution in {line.investor for line in lines} else Role.BROKER
-    other = Role.BROKER if reader is Role.INVESTOR else Role.INVESTOR
-    seen = {"open": (reader.value, f"{reader.value} open"), "theirs": (other.value, f"{reader.value} theirs")}
-    for half, name, account in _left_out(index, view, institution, seen):
-        for currency, amount in half.amounts(*seen[name])[account]:
-            place = half.settles, half.investor, account, currency
-            if (line := found.get(place)) is not None:
-                less = getattr(line, name) - _sums(amount, pays=reader is Role.INVESTOR)
-                found[place] = replace(line, **{name: less})
+    for trade, total, flows in _iter_doubled(index, view, institution, reader):
+        for flow in flows:
+            key = trade.settles, trade.deal.investor, flow.account, flow.currency
+            if (line := found.get(key)) is not None:
+                rest = getattr(line, total) - _to_totals(flow.amount, reader)
+                found[key] = replace(line, **{total: rest})
     return list(found.values())
-
-
-def _left_out(
-    index: sqlite3.Connection, view: StoreReader, institution: str, seen: Mapping[str, Sequence[str]]
-) -> Iterator[tuple[_Half, str, str]]:
-    """Yield each trade, total and account whose amount is counted twice."""
-    own, others = _halves(index, institution)
-    for half, theirs in _pairs(view, own, others):
-        for name, counts, else_counts in (("open", half, theirs), ("theirs", theirs, half)):
-            first, second = counts.amounts(*seen[name]), else_counts.amounts(*seen[name])
-            for account in first.keys() & second.keys():
-                is_stated = all(amount is not None for _, amount in first[account])
-                yield else_counts if is_stated else counts, name, account
-    for half in _sent_twice(index, view, institution, own.values()):
-        for name, standings in seen.items():
-            yield from ((half, name, account) for account in half.amounts(*standings))
-
-
-def _sent_twice(
-    index: sqlite3.Connection, view: StoreReader, institution: str, own: Iterable[_Half]
-) -> Iterator[_Half]:
-    """Yield the institution's new trades that probably correct a paired, open one."""
-    reader = find_role(index, institution)
-    paired = _PAIRED.format_map({name: own_column(name, reader) for name in ("facts", "japan_code", "isin")})
-    deals = {
-        ((broker, investor), *deal)
-        for broker, investor, *deal in fetch_all(index, paired, date.max.toordinal(), institution)
-    }
-    return (
-        half for half in own if tuple(half.terms[:4]) in deals and find_corrected(view.connection, half.id)
-    )
-
-
-def _place(line: CashLine) -> _Place:
-    return line.settlement_date, line.investor, account_key(line.account), line.currency
-
-
-def _sums(amount: str | None, *, pays: bool) -> CashTotals:
-    """Convert a fund's amount to totals for its manager (`pays`) or for the broker."""
-    if amount is None:
-        return CashTotals(unstated=1)
-    size = Decimal(amount.removeprefix("-"))
-    return CashTotals(pays=size) if amount.startswith("-") is pays else CashTotals(receives=size)
 
 
 def filter_near_matched(
@@ -130,44 +109,68 @@ def filter_near_matched(
 ) -> frozenset[str]:
     """Return the ids in `among` of the trades that have a probable counterpart from the other side."""
     found = list[str]()
-    own, others = _halves(index, institution)
+    own, others = _read_unpaired(index, institution)
     for some, opposite in ((own, others), (others, own)):
-        asked = [half for name, half in some.items() if name in among]
-        found += (half.id for half in _like_any(asked, opposite))
+        found += _list_candidates((one for one in some.values() if one.id in among), opposite)
     return frozenset(find_near_matches(view.connection, found))
 
 
-def _pairs(
-    view: StoreReader, own: Mapping[str, _Half], others: Mapping[str, _Half]
-) -> Iterator[tuple[_Half, _Half]]:
-    """Yield the viewer's one-sided trades, each with the counterparty's near match."""
-    found = find_near_matches(view.connection, (half.id for half in _like_any(own.values(), others)))
-    return ((own[name], others[meant.trade]) for name, meant in found.items() if meant.trade in others)
+def _iter_doubled(
+    index: sqlite3.Connection, view: StoreReader, institution: str, reader: Role
+) -> Iterator[tuple[_UnpairedTrade, str, list[CashFlow]]]:
+    """Yield the flows of a fund that count twice, with their trade and the name of their total."""
+    other = Role.BROKER if reader is Role.INVESTOR else Role.INVESTOR
+    standings = {"open": (reader, f"{reader} open"), "theirs": (other, f"{reader} theirs")}
+    own, others = _read_unpaired(index, institution)
+    for ours, theirs in _iter_pairs(view, own, others):
+        for total, preferred, spare in (("open", ours, theirs), ("theirs", theirs, ours)):
+            kept, dropped = preferred.read_flows(standings[total]), spare.read_flows(standings[total])
+            for account in kept.keys() & dropped.keys():
+                is_stated = all(flow.amount is not None for flow in kept[account])
+                yield (spare, total, dropped[account]) if is_stated else (preferred, total, kept[account])
+    for correction in _iter_corrections(index, view, institution, own):
+        for total, counted in standings.items():
+            yield from ((correction, total, flows) for flows in correction.read_flows(counted).values())
 
 
-def _halves(index: sqlite3.Connection, institution: str) -> tuple[dict[str, _Half], dict[str, _Half]]:
-    """Return the one-sided trades of the viewer and of its counterparties, by id."""
-    own, others = dict[str, _Half](), dict[str, _Half]()
-    for name, settles, broker, investor, facts, funds, *terms in fetch_all(
-        index, _ALONE, date.max.toordinal(), institution
-    ):
-        side, _, _, _, _, spoke, *_ = from_json(facts)
-        if len(spoke) == 1:
-            compared = ((broker, investor), side, *terms)
-            half = _Half(name, date.fromordinal(settles), investor, compared, from_json(funds))
-            is_own = spoke == [Role.BROKER if institution == broker else Role.INVESTOR]
-            (own if is_own else others)[name] = half
+def _read_unpaired(index: sqlite3.Connection, institution: str) -> tuple[_UnpairedById, _UnpairedById]:
+    """Return the one-sided trades of the institution, and those of its counterparties."""
+    own, others = dict[str, _UnpairedTrade](), dict[str, _UnpairedTrade]()
+    rows = fetch_all(index, _UNPAIRED, date.max.toordinal(), institution)
+    for name, settles, quantity, funds, author, *deal in rows:
+        trade = _UnpairedTrade(name, date.fromordinal(settles), _IndexedDeal(*deal), quantity, funds)
+        is_own = author == (Role.BROKER if institution == trade.deal.broker else Role.INVESTOR)
+        (own if is_own else others)[name] = trade
     return own, others
 
 
-def _like_any(halves: Iterable[_Half], others: Mapping[str, _Half]) -> Iterator[_Half]:
-    """Yield the halves that differ from one of `others` in at most one term."""
-    faces = {face for other in others.values() for face in _faces(other.terms)}
-    return (half for half in halves if not faces.isdisjoint(_faces(half.terms)))
+def _iter_pairs(
+    view: StoreReader, own: _UnpairedById, others: _UnpairedById
+) -> Iterator[tuple[_UnpairedTrade, _UnpairedTrade]]:
+    """Yield the institution's one-sided trades, each with the counterparty's near match."""
+    found = find_near_matches(view.connection, _list_candidates(own.values(), others))
+    return ((own[name], others[partner.trade]) for name, partner in found.items() if partner.trade in others)
 
 
-def _faces(terms: Sequence[object]) -> Iterator[tuple[object, ...]]:
-    """Yield a trade's terms with each one left out in turn, as keys for near matches."""
-    between, *rest = terms
-    for place in range(len(rest)):
-        yield between, place, *rest[:place], *rest[place + 1 :]
+def _list_candidates(trades: Iterable[_UnpairedTrade], others: _UnpairedById) -> list[str]:
+    """List the ids of the trades that differ from one of `others` in at most one term."""
+    keys = {key for other in others.values() for key in other.list_near_keys()}
+    return [one.id for one in trades if not keys.isdisjoint(one.list_near_keys())]
+
+
+def _iter_corrections(
+    index: sqlite3.Connection, view: StoreReader, institution: str, own: _UnpairedById
+) -> Iterator[_UnpairedTrade]:
+    """Yield the institution's new trades that probably correct a paired, open one."""
+    reader = find_role(index, institution)
+    query = _PAIRED.format_map({name: own_column(name, reader) for name in ("facts", "japan_code", "isin")})
+    paired = {_IndexedDeal(*row) for row in fetch_all(index, query, date.max.toordinal(), institution)}
+    return (one for one in own.values() if one.deal in paired and find_corrected(view.connection, one.id))
+
+
+def _to_totals(amount: str | None, reader: Role) -> CashTotals:
+    """Convert a fund's amount to totals for its manager, or for the broker."""
+    if amount is None:
+        return CashTotals(unstated=1)
+    size, pays = Decimal(amount.removeprefix("-")), amount.startswith("-") is (reader is Role.INVESTOR)
+    return CashTotals(pays=size) if pays else CashTotals(receives=size)
