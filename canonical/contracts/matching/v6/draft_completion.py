@@ -117,29 +117,33 @@ class _Search:
         return len(self.pieces) > count
 
     def add_blocks(self) -> bool:
-        """Let a block that only one firm states find its like, where the broker's notice has no lines.
+        """Give a firm that lacks the counterparty's block an open side with it. Return whether there is one.
 
-        Return whether it has found one.
+        A notice has no lines, so `add_lines` cannot do this. For example, the investor corrects its
+        allocation of 700 from the price 100 to 101. The broker has cancelled its notice, and sent one of 700
+        at 101 as new. That open notice joins the trade.
         """
-        notices = [one for one in self.stated[Role.BROKER] if one.header.block]
-        allocations = [one for one in self.stated[Role.INVESTOR] if one.header.block]
-        if allocations and not notices:
-            role, wanted, block = Role.BROKER, allocations[-1], allocations[-1].header.block
-        elif notices and not self.stated[Role.INVESTOR] and not collect_parts(self.stated[Role.BROKER]):
+        broker, investor = self.stated[Role.BROKER], self.stated[Role.INVESTOR]
+        notice, allocation = _find_last_block(broker), _find_last_block(investor)
+        if allocation is not None and notice is None:
+            sides = self._list_with_block(Role.BROKER, allocation, allocation.header.block)
+            # The notice must be unpaired, or paired with a side that the search has taken.
+            partners = {None, *(one.id for one in self.pieces)}
+            side = next((one for one in sides if not one.lines and one.counterpart in partners), None)
+        elif notice is not None and not investor and not collect_parts(broker):
             # The reports of several orders are one block together.
-            block = self._blocks[Role.BROKER] or notices[-1].header.block
-            role, wanted = Role.INVESTOR, notices[-1]
+            block = self._blocks[Role.BROKER] or notice.header.block
+            side = next(iter(self._list_with_block(Role.INVESTOR, notice, block)), None)
         else:
             return False
-        for side in self._list_open(role, [wanted], block):
-            is_bare = role is Role.INVESTOR or (not side.lines and side.counterpart in self._list_ids())
-            if is_bare and not side.is_locked and is_same_block(side.block, block):
-                self._take(side, side.statements)
-                return True
-        return False
+        if side is not None:
+            self._take(side, side.statements)
+        return side is not None
 
-    def _list_ids(self) -> list[str | None]:
-        return [None, *(one.id for one in self.pieces)]
+    def _list_with_block(self, role: Role, wanted: Statement, block: Values | None) -> list[TradeSide]:
+        """List a firm's open sides with a block's quantity and price, oldest first."""
+        sides = self._list_open(role, [wanted], block)
+        return [one for one in sides if not one.is_locked and is_same_block(one.block, block)]
 
     def _is_free(self, side: TradeSide, parts: Parts) -> bool:
         """Return whether a side's lines may leave it. An affirmed trade ends only by the firms' own word."""
@@ -194,6 +198,10 @@ class _Search:
             else is_other_order(names, self._agreed[role].names)
             for role, stated in self.stated.items()
         )
+
+
+def _find_last_block(statements: Sequence[Statement]) -> Statement | None:
+    return next((one for one in reversed(statements) if one.header.block), None)
 
 
 def _collect_amounts(side: TradeSide) -> set[tuple[object, ...]]:
