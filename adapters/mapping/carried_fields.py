@@ -72,7 +72,7 @@ def _read_level(mapping: MappingFile, level: Tree) -> Iterator[CarriedField]:
 
 
 def _hold_for(message: Message, fields: Sequence[CarriedField]) -> Message:
-    """Annotate the fields that no fund has got, so that they hold the author's instructions."""
+    """Annotate the carried fields that no fund has got, so that the author's instructions are held."""
     assert message.author is not None, "each kind that states funds has one author"
     lost = [annotate_carried(one, message.author) for one in fields if not is_informative(one)]
     return annotate(message, (*read_annotations(message), *lost)) if lost else message

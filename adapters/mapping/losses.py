@@ -46,7 +46,10 @@ def find_losses(
 
 
 def _left_out(mapping: MappingFile, document: Tree) -> Iterator[tuple[str, str, str]]:
-    """Yield the references omitted for not fitting, because nobody would recognise an alias."""
+    """Yield each reference that is left out because it does not fit its field.
+
+    One of 17 characters does not fit SWIFT's 16. It gets no alias, since its owner would not recognise that.
+    """
     for rule in mapping.field:
         if rule.convert != "fitting" or not all(each.holds(document) for each in rule.write_conditions):
             continue

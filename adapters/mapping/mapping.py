@@ -314,7 +314,11 @@ def _layout_problems(
 
 
 def _waits(mapping: MappingFile, place: str, known: Sequence[Problem]) -> bool:
-    """Return whether `place` may be empty only because a field in its rule's condition is invalid."""
+    """Return whether a field may be missing only because the condition of its rule has an invalid field.
+
+    A rule reads the commission only if tag 13 is 3. If that tag is rejected, the missing commission is not
+    reported as well.
+    """
     wrong = {problem.field for problem in known}
     return any(
         not wrong.isdisjoint(rule.when)

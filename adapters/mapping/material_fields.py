@@ -286,7 +286,10 @@ def _is_read(place: str, read: set[str]) -> bool:
 
 
 def _repeats(values: Sequence[Any], others: Sequence[Any]) -> bool:
-    """Return whether two lists say the same: one value throughout, or numbers with the same total."""
+    """Return whether two lists say the same: one value throughout, or numbers with the same total.
+
+    [300, 400] repeats [700], and [JPY, JPY] repeats [JPY].
+    """
     if not others:
         return False
     own, other = ([to_comparable(flatten_text(each)) for each in side] for side in (values, others))

@@ -25,7 +25,11 @@ _FAR: Final = Decimal("0.1")  # smaller differences are left to the matching
 
 
 def restore_trade_currency(document: Tree) -> Iterator[Problem]:
-    """Make each net amount that of the trade's currency, where a message gives the converted one first."""
+    """Make each net amount that of the trade's currency, where a message gives the converted one first.
+
+    A trade in USD states the net amount 150,000 JPY, and the original amount 1,000 USD. Its net amount
+    becomes 1,000 USD, and its settlement amount 150,000 JPY.
+    """
     for number, fund in enumerate(document.get("funds", ())):
         if _NAMES.isdisjoint(fund) or not isinstance(net := fund.get("net"), dict):
             continue
@@ -79,7 +83,10 @@ def _complete(place: str, fund: Tree, allocated: str | None) -> Iterator[Problem
 
 
 def _add_rate(place: str, fund: Tree, rate: Tree, by: str) -> Iterator[Problem]:
-    """Give a rate its two currencies. Where the sender leaves its direction open, the amounts show it."""
+    """Give a rate its two currencies. Where the sender leaves its direction open, the amounts show it.
+
+    With a net amount of 1,000 USD that settles as 150,000 JPY, the rate 150 is in JPY for one USD.
+    """
     net, paid, value = fund["net"], fund[AMOUNT]["net"], rate["value"]
     pairs = {MULTIPLY: (net["currency"], paid["currency"]), DIVIDE: (paid["currency"], net["currency"])}
     if "unit_currency" in rate or "quoted_currency" in rate:

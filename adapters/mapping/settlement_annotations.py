@@ -181,7 +181,10 @@ def _with_short_sale(message: Message, statements: Sequence[_Statement]) -> Mess
 def _with_owners(
     parties: Sequence[StatedParty], message: Message, fund: Allocation | FundFigures | None, is_firm: IsFirm
 ) -> Iterator[StatedParty]:
-    """Drop the name where a party behind the agent is the firm or its fund: instructions name the firm."""
+    """Blank the name of a party behind the agent that is the firm or its fund: instructions name the firm.
+
+    In the chain of the fund F1, an owner with the name F1 keeps only its account.
+    """
     for one in parties:
         is_client = one.position in (Position.OWNER, Position.CASH_OWNER, Position.OTHER)
         is_fund = one.side is Role.INVESTOR and fund is not None and one.name == fund.account.code

@@ -44,7 +44,10 @@ def clear_block_accounts(layout: Layout, rows: Sequence[Row], index: int, *, has
 def _totals_others(
     own: Sequence[Row], by_terms: dict[Hashable, list[Row]], sums: dict[Hashable, Decimal]
 ) -> bool:
-    """Tell whether an account has half the quantity of each of its trades."""
+    """Tell whether an account's rows are the blocks, which total the other rows of their trades.
+
+    Of the rows ALL 700, F1 300 and F2 400, the account ALL has half the sum. That must hold in each trade.
+    """
     trades = defaultdict[Hashable, list[Row]](list)
     for row in own:
         trades[_get_terms(row)].append(row)

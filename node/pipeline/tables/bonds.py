@@ -150,7 +150,10 @@ def may_deduct_interest(values: Mapping[str, Any]) -> bool:
 
 
 def confirms_deduction(layout: Layout, values: Mapping[str, Any]) -> bool:
-    """Tell whether a minus marks ex-dividend interest in a row without a net amount that could show it."""
+    """Tell whether negative accrued interest is ex-dividend, in a row without a net amount to prove it.
+
+    Interest of -120 for -3 days is ex-dividend. Without negative days, the user is asked.
+    """
     if NET in values or [name for name in AMOUNTS if values.get(name, 0) < 0] != [ACCRUED]:
         return False
     question = Question("deducted_interest", "", options_of("deducted_interest", "yes", "no"), Scope.FILE)

@@ -155,7 +155,10 @@ def check_amounts(
 def _takes_sum_as_net(
     layout: Layout, row: Row, figures: RowBasis, stated: Mapping[str, Decimal], summed: Decimal
 ) -> bool:
-    """Ask whether a net amount misses its parts' sum because the firm adds them before it rounds them."""
+    """Ask whether the sum of a row's rounded parts replaces a net amount that was summed before rounding.
+
+    1,000.4 + 10.4 + 1.4 is stated as 1,000, 10 and 1, with the net amount 1,012. The sum is 1,011.
+    """
     # Without a gross amount, the net amount need not be an exact sum.
     if not figures.is_sent or NET not in stated or GROSS not in stated:
         return False
@@ -232,7 +235,11 @@ def _check_cells(layout: Layout, row: Row, *, is_deducted: bool) -> list[Finding
 
 
 def _is_cost(layout: Layout, meaning: str) -> bool:
-    """Ask whether a minus marks what the fund pays. Beside positive charges, it is a rebate or a reversal."""
+    """Ask whether a charge with a minus is an ordinary cost.
+
+    A commission of -500 may be a cost of 500. If other rows have a positive one, it is a rebate or a
+    reversal, and nothing is asked.
+    """
     question = Question("negative_charges", "", options_of("negative_charges", "yes", "no"), Scope.FILE)
     return layout.positive_meanings.isdisjoint((meaning, COMMISSION)) and layout.form.ask(question) == "yes"
 
@@ -263,7 +270,11 @@ def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal])
 
 
 def _proves_added_tax(figures: RowBasis, stated: Mapping[str, Decimal]) -> bool:
-    """Tell whether the net amount has a tax on top of the commission. One yen may be rounding."""
+    """Tell whether the net amount has a tax on top of the commission.
+
+    A purchase for 100,000, with a commission of 1,000 and the net amount 101,100, proves a tax of 10 %.
+    A tax of one yen proves nothing, since that may be rounding.
+    """
     tax = _find_added_tax(figures, stated)
     taxed = {GROSS: figures.current_quantity * figures.terms[PRICE], TAX: tax, **stated}
     return tax > 1 and _add_up(figures.terms[SIDE], taxed) == stated.get(NET)

@@ -134,7 +134,11 @@ def is_price_in_minor_unit(
 
 
 def _shows_price_unit(layout: Layout, row: GridRow, marks: CurrencyMarks) -> bool:
-    """Tell whether a price has its own currency, or an amount checks it. Pence often stand beside "GBP"."""
+    """Tell whether a row shows if its price is in pounds or in pence.
+
+    250 beside "GBP" in the currency column may be either. "GBP 250" in the price's own cell decides it, and
+    so does a gross or net amount.
+    """
     stating = {layout.meanings[index] for index, _ in marks}
     titles = [note for note in layout.notes if note.hints.currency]
     if PRICE in stating or any(one.hints.currency == PENCE or _PRICE_WORD.search(one.text) for one in titles):

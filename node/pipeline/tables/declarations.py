@@ -78,7 +78,7 @@ class ColumnDeclaration:
         return bool(self._pattern) and not _ISO_DATE.fullmatch(cell.text)
 
     def offer_cure(self, cell: GridCell) -> None:
-        """Ask for the part that would make an unreadable cell readable, if there is one."""
+        """Ask for a declaration that would make a cell readable, such as to strip "bps" from "5 bps"."""
         text, meaning = cell.text, self._meaning
         if cell.written or is_blank(text) or text.startswith("#"):  # #N/A is a spreadsheet's error
             return
@@ -122,7 +122,10 @@ class ColumnDeclaration:
         return sorted(named, key=len, reverse=True)
 
     def build_strip_question(self, text: str, affix: str, rest: str) -> Question:
-        """Text beside a figure may be its unit, which then holds only for the cells that have it."""
+        """Build the question whether to strip a text beside a figure, and which unit that text means.
+
+        If the "k" in "12k" means thousands, that cell is 12,000. A plain 12 in the same column stays 12.
+        """
         units = [_PLAIN, *(_RATES if self._meaning in CHARGES else ())]
         units += ("1000", "1000000") if self._meaning in AMOUNTS or is_quantity(self._meaning) else ()
         options = (*(Option(one, f"answer_strip_{one}") for one in units), ERROR)

@@ -192,7 +192,10 @@ def build_drafts(layout: Layout, rows: Sequence[Row], others: Sequence[Row] = ()
 
 
 def _detach_rebookings(drafts: Sequence[Draft]) -> None:
-    """Make new rows that cite a trade which the file cancels a trade of their own, and no correction."""
+    """Remove a new row's citation of a trade that the file cancels.
+
+    The file cancels T1, and its new row T2 cites T1. T2 is sent as a new trade, and not as a correction.
+    """
     cancelled = {draft.terms.get(EARLIER, draft.terms.get(REFERENCE)) for draft in drafts if draft.cancels}
     for draft in drafts:
         if draft.terms[ACTION] == NEW and draft.terms.get(EARLIER, "") in cancelled:

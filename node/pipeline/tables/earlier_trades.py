@@ -162,13 +162,20 @@ def _books_all_of(rows: RowIdentity, trade: SentTrade) -> bool:
 
 
 def _has_grown(rows: RowIdentity, stated: UploadedTrade, current: SentTrade) -> bool:
-    """Tell whether new rows add funds. Only IDs, or a file that grows, show that the others are the same."""
+    """Tell whether new rows repeat a sent trade, and add funds to it.
+
+    F1 300 was sent, and the file now has F1 300 and F2 400. F1 counts as the same row only by its allocation
+    ID or, without trade numbers, in a cumulative file.
+    """
     is_same = bool(current.figures.allocation_ids) or (rows.is_file_cumulative and not rows.is_numbered)
     return is_same and _books_all_of(rows, current) and len(stated.funds) > len(current.summary.funds)
 
 
 def _restores_fund(rows: RowIdentity, current: SentTrade, earlier: Sequence[SentTrade]) -> bool:
-    """Tell whether new rows repeat a version with a fund that has been removed since, as an old file does."""
+    """Tell whether new rows would bring back a fund that was removed from the trade.
+
+    F1 300 and F2 400 were sent, and then F2 was removed. Rows with both funds may come from the old file.
+    """
     larger = (one.figures for one in earlier if one.figures.funds.keys() > current.figures.funds.keys())
     return any(one.is_part_of([rows.figures]) or rows.figures.is_part_of([one]) for one in larger)
 
@@ -210,7 +217,11 @@ def _classify_cancellation(
 def _classify_cancellation_by_figures(
     sent: SentTrades, rows: RowIdentity, earlier: Sequence[SentTrade]
 ) -> Verdict:
-    """Find the trade by its figures. As many equal trades remain as the file still states."""
+    """Find the trade that a cancellation means, by its figures.
+
+    Three equal trades of 100 are in force. If the file still states two, one is cancelled. If it still states
+    all three, none is.
+    """
     found, own = _find_described(sent, rows), rows.expected[-1]
     was_cancelled = any(
         rows.describes(one.figures, is_exact=bool(found)) and sent.is_cancelled(one) for one in earlier

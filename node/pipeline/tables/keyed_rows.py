@@ -118,7 +118,10 @@ def _digest(row: Row) -> str:
 
 
 def _count_occurrences(history: Sequence[KeyedRow]) -> None:
-    """Tell a key's equal rows apart. The cancellation before a rebooking differs from a final one."""
+    """Number the recurrences of a key's equal rows, and note the rebooking that follows a cancellation.
+
+    Amendments to 100, 200, 100 and 100 get the numbers 1, 1, 2 and 2: a direct repeat is the same row.
+    """
     counts, above = Counter[str](), ""
     for row, below in zip(history, (*history[1:], None), strict=True):
         counts[row.digest] += row.digest != above

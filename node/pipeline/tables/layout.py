@@ -400,7 +400,11 @@ class Layout:
         return fitting[0] if len(fitting) == 1 and not is_scaled else ""
 
     def may_be_decimal(self, cell: GridCell, meaning: str) -> bool:
-        """Tell whether only an answer about another file makes thousands of a figure such as 200,500."""
+        """Tell whether a figure that is read as thousands may be a decimal, for all that this file shows.
+
+        By an answer about another file, 200,500 is two hundred thousand five hundred, but it may mean 200.5.
+        A column of net amounts would show that.
+        """
         if cell.is_number or NET in self.columns or (meaning == PRICE and GROSS in self.columns):
             return False
         own, other = (read_number(cell, one) for one in (self.decimal_mark, _OTHER_MARK[self.decimal_mark]))

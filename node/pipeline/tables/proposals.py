@@ -169,7 +169,10 @@ def _only_counts_funds(key: SampleColumn, every: Sequence[SampleColumn], found: 
 
 
 def _only_follows_security(key: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]) -> bool:
-    """Tell whether a supposed key has one value for each security, even in rows that are not one trade."""
+    """Tell whether a supposed trade number is only a code of the security.
+
+    All rows of 7203 have the number 11, and those of 6758 have 12, although the rows of 7203 differ in price.
+    """
     values = {found[one.place]: one.values for one in every}
     if found[key.place] not in (REFERENCE, ALLOCATION_ID) or SECURITY not in values:
         return False

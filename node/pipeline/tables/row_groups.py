@@ -158,7 +158,11 @@ def _keep_other_funds(old: Version, run: Sequence[Row]) -> Version | None:
 
 
 def _cites(row: Row, old: Row) -> bool:
-    """Tell whether a row changes just another. Without an allocation ID, an amendment may drop funds."""
+    """Tell whether a row amends or cancels just one earlier row.
+
+    An amendment must have that row's allocation ID; without one, it may drop other funds. A cancellation must
+    have its quantity and no other values, with either sign: -300 cancels 300.
+    """
     if row.values[ACTION] == AMEND:
         return bool(row.values.get(ALLOCATION_ID, "") == old.values.get(ALLOCATION_ID))
     return all(
@@ -173,7 +177,10 @@ def _copy(row: Row, values: Mapping[str, object]) -> Row:
 
 
 def _order_by_version(rows: list[Row]) -> list[Row]:
-    """Reorder a trade's rows if they give the same history for one fund after another."""
+    """Sort a trade's rows by version, if they give the same history for one fund after another.
+
+    "F1 new, F1 cancel, F2 new, F2 cancel" becomes "F1 new, F2 new, F1 cancel, F2 cancel".
+    """
     by_fund = defaultdict[str | None, list[Row]](list)
     for row in rows:
         by_fund[row.values.get(ACCOUNT)].append(row)
@@ -238,7 +245,10 @@ def _is_allocated_by(layout: Layout, block: Row, quantity: Decimal, funds: Seque
 
 
 def _reject_orphans(rows: Sequence[Row], skipped: Sequence[GridRow], account_column: int) -> None:
-    """Reject a fund's row just below a block that was left out, so that it does not stand without it."""
+    """Reject a fund's row just below the row of a block that was left out.
+
+    If the block of 700 in line 5 is left out, F1 300 in line 6 must not become a trade of its own.
+    """
     orphan_lines = {block.line + 1 for block in skipped if is_blank(block.cells[account_column].text)}
     for row in rows:
         if row.line in orphan_lines and ACCOUNT in row.values:

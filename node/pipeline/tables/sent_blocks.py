@@ -112,7 +112,11 @@ def find_blocks(sent: SentTrades, like: Message, securities: Mapping[str, str]) 
 
 
 def _has_row(sent: SentTrades, messages: Messages, key: str, isin: str) -> bool:
-    """Digits can be equal by chance in two of a firm's systems, so they count only for one security."""
+    """Tell whether a sent trade has a row with a key.
+
+    Two of a firm's systems may both use the key 17, so it counts only in the same security. A17 counts in
+    any.
+    """
     trade = sent.read(messages)
     if trade is None or (key.isdecimal() and isin not in ("", trade.figures.isin)):
         return False

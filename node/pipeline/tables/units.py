@@ -179,7 +179,11 @@ class UnitFinder:
     def _limit_reach(
         self, form: Questionnaire, question: Question, index: int, found: _Evidence, *, is_rate: bool
     ) -> Question:
-        """Add an answer's reach to the question's key, so that a file beyond it is asked about again."""
+        """Limit a question about a unit to the markets, marks and size of this file's figures.
+
+        An answer that was saved for commissions of up to 900 does not hold for a file with 90,000, which asks
+        again. A unit that the file itself states has no such limit.
+        """
         unlimited = replace(question, evidence=f"{question.evidence} []")
         limited = replace(question, evidence=f"{question.evidence} {self._list_reach(index, found)}")
         if form.known_answer(limited) and not form.known_answer(unlimited):

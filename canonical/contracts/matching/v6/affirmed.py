@@ -121,7 +121,11 @@ def _separate_prices(book: Book, side: TradeSide) -> None:
 
 
 def _completes(book: Book, agreed: TradeSide, broker: TradeSide | None, investor: TradeSide | None) -> bool:
-    """Return whether further confirmations of an agreed trade's slice give it all lines of an allocation."""
+    """Return whether further confirmations give an agreed trade exactly the lines of an allocation.
+
+    F1 300 is confirmed and affirmed, and the investor allocates F1 300 and F2 400. A confirmation of F2 400
+    completes the trade, if it is of the same slice.
+    """
     if broker is None or investor is None or not broker.lines or not _is_one_slice(agreed, broker):
         return False
     allocation = Allocation(book, investor)
@@ -163,7 +167,11 @@ def _list_growing(book: Book, side: TradeSide, broker: TradeSide | None) -> list
 
 
 def _leave_other_block(book: Book, new: TradeSide) -> None:
-    """Free a new allocation from other blocks of its order, if an affirmed trade has exactly its lines."""
+    """Unpair a new allocation from other blocks of its order, if an affirmed trade has exactly its lines.
+
+    An order has the affirmed confirmation F1 300, and the open one F2 400. An allocation of F1 300, which the
+    order number has paired with the open one, leaves that for the affirmed trade.
+    """
     other = book.find(new.counterpart)
     if other is None and not new.candidates:
         return

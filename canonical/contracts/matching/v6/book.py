@@ -279,7 +279,7 @@ class Book:
         self.touch(side)
 
     def set_quantity(self, side: TradeSide, quantity: Decimal) -> None:
-        """Let the total of a side's funds stand for the quantity of its block."""
+        """Give a side's block the total quantity of its funds, such as 300 once 400 of 700 are cancelled."""
         text = plain(quantity)
         if any(one.block and one.block["quantity"] != text for one in side.headers):
             side.content.summed_quantity = text

@@ -88,7 +88,11 @@ def read_combined_block(
 
 
 def _is_gross_rounded(book: Book, side: TradeSide, block: Values, booked: Values) -> bool:
-    """Return whether two gross amounts at one price differ only as the fills' sum does from its average."""
+    """Return whether the rounding of an average price explains why two gross amounts differ.
+
+    Fills of 100 at 1,000 and 200 at 1,001 cost 300,200. At their average of 1,000.67, the 300 shares cost
+    300,201. With two decimals, any difference below 300 x 0.01 is rounding.
+    """
     if "gross" not in block or booked.get("gross", block["gross"]) == block["gross"]:
         return False
     (ours, _, currency), (theirs, _, other) = (one["gross"].partition(" ") for one in (block, booked))

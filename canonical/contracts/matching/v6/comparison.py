@@ -316,7 +316,7 @@ class _Comparer:
         return tuple(sources)
 
     def _fits_derived(self, position: Position, block: Values, other: Values) -> bool:
-        """Return whether a block's price comes from its parts' amounts, which the other's price gives too."""
+        """Return whether a block's price is that of some parts, each of which `fits_derived_price`."""
         lines = map(self.trade.read_part, flatten(position.parts))
         own = [one for one in lines if one.get("price") == block["price"]]
         return bool(own) and all(fits_derived_price(one, other["price"]) for one in own)

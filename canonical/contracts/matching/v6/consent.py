@@ -113,7 +113,11 @@ def _only_drops_funds(trade: Trade, change: Change, changed: set[str]) -> bool:
 
 
 def _accept_dropped(trade: Trade, broker: TradeSide, investor: TradeSide, consent: Source) -> None:
-    """Let the broker's consent keep its own lines of the funds that are still allocated."""
+    """State the broker's consent to a request that only drops funds, with its own lines of the others.
+
+    The broker has confirmed F1 300 and F2 400, and the investor withdraws F2. The consent has a block of 300,
+    and F1 with the broker's amounts.
+    """
     assert investor.block is not None, "an allocation has a block"
     confirmed, allocated = derive_parts(broker.statements, broker.responses), investor.accounts
     parts = {account: own for account, own in confirmed.items() if account in allocated}

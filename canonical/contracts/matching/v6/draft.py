@@ -112,7 +112,10 @@ def collect_parts(statements: Iterable[Statement]) -> Parts:
 
 
 def follow_replacements(draft: Sequence[Request], change: Change) -> Change:
-    """Let a request that names a message which the draft has replaced name the latest replacement."""
+    """Point a request at the draft's latest version of the message that it cites.
+
+    The draft replaces C1 by C2, and C2 by C3. A cancellation of C1 then cancels C3.
+    """
     latest = dict[str, str]()
     # A firm that has sent its correction as new may still cancel the old message, and means only that.
     for old in (one for each in reversed(draft) if not each.is_implied for one in each.change.messages):

@@ -64,7 +64,10 @@ class _Search:
         self.pieces = list[TradeSide]()
 
     def read_parts(self, role: Role, statements: Sequence[Statement]) -> Parts:
-        """Return a firm's parts. One within the price tolerance of the counterparty's is given as that."""
+        """Return a firm's parts, each at the counterparty's price if that is within the tolerance.
+
+        With a tolerance of 0.01, F1 300 at 1,000.005 is returned as the counterparty's F1 300 at 1,000.
+        """
         parts, trade = collect_parts(statements), self._agreed[Role.BROKER]
         tolerance = self._book.get_price_tolerance(trade.terms, trade.currency)
         if not tolerance.allows_deviation:
@@ -146,7 +149,12 @@ class _Search:
         return [one for one in sides if not one.is_locked and is_same_block(one.block, block)]
 
     def _is_free(self, side: TradeSide, parts: Parts) -> bool:
-        """Return whether a side's lines may leave it. An affirmed trade ends only by the firms' own word."""
+        """Return whether some lines may move from a side into the changing trade. An open side's always may.
+
+        The changing trade has F1 300, and a second confirmation of F1 300 is affirmed. With the same net
+        amount and settlement date, that stays a trade of its own. Otherwise it may move once the investor has
+        withdrawn its agreed F1 300.
+        """
         if not side.is_locked:
             return True
         # With the very amounts of the changing trade it corrects nothing, and may be a second execution.

@@ -418,7 +418,11 @@ class DraftOutcomes(DraftTrial):
 
 
 def _mark_cancellations(requests: Sequence[Request], applied: Sequence[TradeSide]) -> list[Request]:
-    """Say of each request whether it cancels the trade. With a later statement, it is half an amendment."""
+    """Mark the requests that cancel the trade. Only a firm whose draft leaves it no statement has any.
+
+    The cancellation of its only confirmation, of 700, cancels the trade. Once a confirmation of 800 follows
+    in the draft, the two are an amendment.
+    """
     emptied = {one.role for one in applied if not one.headers}
     last = {one.change.by: one for one in requests}
 

@@ -276,7 +276,10 @@ class DraftTrial(ChangeHandler):
                 raise RejectedError(*error.problems) from error
 
     def _take_over_reported(self, side: TradeSide, message: StatementMessage, source: Source) -> None:
-        """Let a new single confirmation stand for the line of a report that it repeats."""
+        """Take a line out of a report, if a new single confirmation repeats it.
+
+        A report has F1 300 and F2 400. An equal confirmation of F1 300 leaves it only F2, so F1 counts once.
+        """
         new = read_statement(message, source)
         if new.is_single and is_reported(side.statements, new):
             self.book.restate(side, drop_from_reports(side, new)[0])
@@ -320,7 +323,7 @@ def _has_withdrawn(before: Trade, side: TradeSide, requests: Sequence[Request]) 
 
 
 def _ends_with_cancellation(requests: Sequence[Request]) -> bool:
-    """Return whether a firm has cancelled without stating anything anew, which may mean more than it does."""
+    """Return whether a firm's last request only cancels. Such a draft never counts as a mere restatement."""
     last = {one.change.by: one.change for one in requests}
     return any(map(only_cancels, last.values()))
 

@@ -75,7 +75,11 @@ class EqualBooksHandler(DraftHandler):
             self._release([stray.request])
 
     def _take_notice(self, broker: TradeSide | None) -> None:
-        """Give a revised trade the open notice that rebooks its own, which only its lines could prove."""
+        """Give a revised trade that has lost its notice the open one of its new block, if it then matches.
+
+        The broker cancels its notice and confirmations of 700, and sends both anew for 800. The confirmations
+        join the trade by their lines. The notice has none, and joins here by the investor's block of 800.
+        """
         book = self.book
         if broker is None or not broker.lines or (investor := book.find(broker.counterpart)) is None:
             return

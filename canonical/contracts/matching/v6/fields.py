@@ -130,7 +130,10 @@ def _pair_tolerable_fees(account: str, broker: Values, investor: Values, rules: 
 def _compare_unlimited_net(
     broker: Values, investor: Values, tolerated: list[Difference], fees: FeePairs
 ) -> Iterator[Difference]:
-    """Where the rules do not compare net amounts, they may differ only as far as tolerated figures do."""
+    """Yield a break if net amounts that the rules do not compare differ by more than tolerated figures do.
+
+    A tolerated difference of 100 in the commission allows 102 in the net amount: see `_WITH_CHARGES`.
+    """
     if "net" not in broker or "net" not in investor:
         return
     gaps: dict[str, Decimal] = {}
@@ -263,7 +266,10 @@ def _name_security(broker: Values, investor: Values) -> tuple[str | None, str | 
 def _is_between(
     tolerances: Mapping[str, Tolerance], broker: Values, investor: Values, calculated: Values
 ) -> bool:
-    """Return whether each calculated figure is within tolerance of both sides'. Only then may they apply."""
+    """Return whether each calculated figure is within tolerance of both sides'. Only then may they apply.
+
+    The commissions are 1,000 and 1,004, with a tolerance of 5. A calculated 1,002 may apply, but not 997.
+    """
     return all(
         is_within(tolerance, broker.get(name, value), value)
         and is_within(tolerance, value, investor.get(name, value))

@@ -160,7 +160,11 @@ def parse_price(values: Values) -> Price:
 
 
 def fits_derived_price(line: Values, price: str) -> bool:
-    """Return whether a line's price was derived from its amount, which another price gives as well."""
+    """Return whether a line's price was derived from its amount, and another price fits that amount too.
+
+    1,000 yen for 3 shares gives the price 333.3333. The price 333.33 fits: on 3 shares, it differs by less
+    than one yen.
+    """
     if Figure.PRICE not in line.get(_DERIVED, "").split():
         return False
     units = Decimal(line["quantity"]) * Decimal(line.get("factor", 1))

@@ -193,7 +193,11 @@ class SideSearch:
         return len(set(orders)) == len(orders) and all(map(is_only_reported, sides))
 
     def _is_other_block(self, side: TradeSide, cards: list[Card]) -> bool:
-        """Return whether a message is beyond an agreed side: its price is new, or it is awaited."""
+        """Return whether a new message starts another block, although it fits an agreed side.
+
+        F1 300 at 1,000 is agreed, and fully confirmed. A confirmation of F2 400 starts another block if its
+        price is 1,010, or if the investor has an open allocation that may need it.
+        """
         if not side.is_locked:
             return False
         waiting = [

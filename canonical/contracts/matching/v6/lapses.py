@@ -25,7 +25,11 @@ from canonical.source import Source
 
 
 def lapse_affirmed_lines(book: Book, side: TradeSide, withdrawn: Iterable[Line]) -> None:
-    """Restore the investor's own figures where the broker withdraws the lines that it has affirmed."""
+    """Restore the investor's own figures where the broker withdraws the lines that it has affirmed.
+
+    The investor has stated a commission of 1,000, and affirmed the broker's 1,100. If the broker cancels that
+    confirmation, the investor's side has 1,000 again.
+    """
     if side.role is Role.BROKER and (investor := book.find(side.counterpart)):
         _restore_figures(book, investor, withdrawn)
 

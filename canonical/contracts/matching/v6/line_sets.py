@@ -288,7 +288,11 @@ def _names_block(statement: Statement, known: Container[str]) -> bool:
 
 
 def may_leave(book: Book, side: TradeSide, to: TradeSide) -> bool:
-    """Return whether equal lines outweigh what ties a side to its counterpart."""
+    """Return whether a side may leave its counterpart for the side `to`, which has its lines.
+
+    A report of F1 700, which only its total has paired with an allocation of F2 700, may leave for one of F1
+    700. It stays if the pair names the same block, or if the investor has affirmed it.
+    """
     if (other := book.find(side.counterpart)) is None or other is to:
         return True
     broker, investor = (side, other) if side.role is Role.BROKER else (other, side)

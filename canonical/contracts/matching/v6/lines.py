@@ -164,7 +164,7 @@ def _is_ordinary(side: TradeSide, own: TradeSide | None, near: Sequence[TradeSid
 
 
 def _is_settled(book: Book, broker: TradeSide) -> bool:
-    """Return whether a broker's side has nothing left to give."""
+    """Return whether regrouping can skip a side: it is gone, is the investor's, or equals its counterpart."""
     other = book.find(broker.counterpart)
     if broker.role is not Role.BROKER or book.find(broker.id) is None:
         return True
@@ -208,7 +208,11 @@ def _take_side(book: Book, allocation: Allocation, near: Sequence[TradeSide]) ->
 def _gives_only_confirmations(
     book: Book, broker: TradeSide, investor: TradeSide, own: TradeSide | None
 ) -> bool:
-    """Return whether an allocation that is paired with `own` may take a side's lines, but not the side."""
+    """Return whether an allocation may take only a side's confirmations. own: the allocation's counterpart.
+
+    A side has an execution report of 700, and the confirmation F1 300. An allocation of F1 300 takes the
+    confirmation, and leaves the report, which is also for the other 400.
+    """
     if own is not None:
         # The confirmations join the notice, which must be matched too.
         may_join_notice = own.block and not broker.block and not contradict(own.names, broker.names)

@@ -81,7 +81,7 @@ class OrderFormats:
         return (broker, broker) if broker and ours is not None and ours.is_affirmed else (broker, investor)
 
     def _drop_capacity(self, one: OrderFormat | None, other: OrderFormat | None) -> _Formats:
-        """Let a format that only states a capacity yield to the other of two."""
+        """Replace a format that only states a capacity by the other: principal yields to algorithmic."""
         is_capacity = self._trade.rules.is_mere_capacity
         return other if other and is_capacity(one) else one, one if one and is_capacity(other) else other
 

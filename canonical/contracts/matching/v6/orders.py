@@ -335,7 +335,11 @@ def _is_booked_in_part(orders: Iterable[str], reports: Sequence[Header], block: 
 
 
 def _add_earlier_numbers(book: Book, broker: TradeSide, investor: TradeSide | None) -> None:
-    """Let a report name its order as the investor does, or else the two sides would contradict each other."""
+    """Add the investor's order numbers to the broker's first report, so that the sides do not contradict.
+
+    Order O1 was replaced by O2, which the report names. The allocation still names O1, so the report gets O1
+    too.
+    """
     missing = [one for one in name_orders(investor.links) if one not in broker.links] if investor else []
     if missing:
         report = list_reports(broker.headers)[0].source

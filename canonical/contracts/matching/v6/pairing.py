@@ -84,7 +84,10 @@ def _list_pairable(cards: Iterable[Card]) -> list[str]:
 
 
 def _merge_names(sides: list[LinksByKind]) -> LinksByKind | None:
-    """Unite the links of the kinds that all sides have: whoever contradicts these contradicts each side."""
+    """Merge several sides' links, for one test against all of them. Only the kinds that each has count.
+
+    Sides with the orders O1 and O2 give both. A side with O3 contradicts that, and so each of the two.
+    """
     if len(sides) <= 1:
         return sides[0] if sides else None
     shared = sorted(set(sides[0]).intersection(*sides[1:]))

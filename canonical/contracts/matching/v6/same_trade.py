@@ -79,7 +79,10 @@ def is_same_price(book: Book, terms: Terms, broker: Values, investor: Values) ->
 
 
 def is_paired_by_chance(book: Book, side: TradeSide) -> bool:
-    """Return whether only a total pairs an open side with funds, so that the two may be different trades."""
+    """Return whether only an equal total pairs an open side, so that the two may be different trades.
+
+    That holds for F1 700 against F2 700, if the sides share no link and this one has no notice of its block.
+    """
     other = book.find(side.counterpart)
     if other is None or not book.has(Feature.SAME_TRADE) or side.is_locked or side.was_agreed:
         return False

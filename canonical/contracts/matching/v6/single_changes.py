@@ -107,7 +107,11 @@ def renew_repetition(book: Book, side: TradeSide, messages: Sequence[AdmittedMes
 
 
 def follow_funds(before: Trade, changes: Sequence[Change]) -> None:
-    """Let a requester's block shrink or grow with the funds that it has changed singly."""
+    """Adjust a requester's block by the quantity that its changes of single funds add or remove.
+
+    The broker's block of 700 has F1 300 and F2 400. If it corrects F2 to 500, and states no block, the block
+    becomes 800.
+    """
     after = read_trade(before.book, before.context, before.sides[0])
     for old, new in ((before.broker, after.broker), (before.investor, after.investor)):
         if new.side is None or old.block is None or not (old.is_complete and new.parts):

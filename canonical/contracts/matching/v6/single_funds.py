@@ -67,7 +67,10 @@ def sends_singly(book: Book, side: TradeSide, headers: Sequence[Header] = ()) ->
 
 
 def total_investor_block(book: Book, side: TradeSide) -> None:
-    """Make an investor's block the total of its funds, unless it equals the broker's and awaits more."""
+    """Make an investor's block the total of its funds, unless it equals the broker's and awaits more.
+
+    F1 300 is allocated of a stated block of 700. That stays 700 if the broker's is 700, and else becomes 300.
+    """
     if side.role is Role.INVESTOR and side.block is not None and (quantity := sum_funds(side)):
         stated, other = side.block["quantity"], book.find(side.counterpart)
         if other is None or other.get_figure("quantity") != stated or quantity >= Decimal(stated):
@@ -90,7 +93,10 @@ def total_broker_blocks(book: Book, continued: Collection[str]) -> None:
 
 
 def drop_running_totals(book: Book, side: TradeSide) -> None:
-    """Let an execution report be the block of single confirmations, instead of their running totals."""
+    """Drop the running totals that came with single confirmations, once the side has an execution report.
+
+    Confirmations of 300 and 400 came with the totals 300 and 700. A report of 1,000 is then the only block.
+    """
     if not book.has(Feature.LINES) or LinkKind.EXECUTION not in side.names:
         return
     raws = {
@@ -103,7 +109,11 @@ def drop_running_totals(book: Book, side: TradeSide) -> None:
 
 
 def drop_fund_blocks(book: Book, side: TradeSide) -> None:
-    """Read several blocks of one fund beside an execution report as its single confirmations."""
+    """Beside an execution report, read blocks that each have one fund as its single confirmations.
+
+    A report of 700 is confirmed as a block of 300 for F1, and one of 400 for F2. Both lose their blocks, so
+    the side's is 700.
+    """
     stating = [one for one in side.headers if one.funds]
     raws = {one.source.raw for one in stating if one.block and one.source.kind is Kind.CONFIRMATION}
     if not (book.has(Feature.SAME_TRADE) and raws and len(stating) > 1 and list_reports(side.headers)):
