@@ -203,7 +203,10 @@ def _build_item(
 def _build_trade_item(
     builder: QueueItemBuilder, trade: IndexedTrade, fields: dict[str, Any], *, is_crossing: bool
 ) -> QueueItem:
-    """Build the item. One that has only crossed an equal instruction waits for the match, for a while."""
+    """Build the item. is_crossing: the firm has sent an equal instruction, which has yet to match.
+
+    Such an item waits for the custodian, until it is time to chase.
+    """
     item = builder.for_trade(trade, QueueCause.SETTLEMENT, due_by_cut_off=True, **fields)
     if is_crossing and not builder.is_time_to_chase(trade, item.deadline):
         return item.model_copy(update={"waits_for": WaitsFor.CUSTODIAN, "awaited": CUSTODIAN})

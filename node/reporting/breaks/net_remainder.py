@@ -33,7 +33,7 @@ def find_net_remainder(trade: OpenTrade, reason: BreakReason) -> NetRemainder:
 
 
 def add_remainders(remainders: Iterable[NetRemainder]) -> NetRemainder:
-    """Add up remainders. Each fund settles by itself, so they never cancel out."""
+    """Add up remainders. Each fund settles by itself, so 5 too much and 5 too little make 10."""
     every = tuple(remainders)
     return NetRemainder(total(one.amount for one in every), all(one.is_exact for one in every))
 

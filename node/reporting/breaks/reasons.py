@@ -109,7 +109,11 @@ def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
 
 
 def _follow_consent(reason: BreakReason, reopener: Role | None) -> BreakReason:
-    """Give a reopened trade to the side that has consented: the other has said what it wants."""
+    """Say who must act on a trade that an amendment has reopened: the side that has consented to it.
+
+    The broker has amended the price from 1,000 to 990, and the amounts now differ. It has said what it wants,
+    so the investor must act, instead of both.
+    """
     if reopener is None or reopener not in reason.acts:
         return reason
     consenter = frozenset({OTHER[reopener]})

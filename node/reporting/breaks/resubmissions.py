@@ -167,7 +167,11 @@ def _take_by_name(
 
 
 def _take_by_values(trades: Sequence[MissingTrade], units: Sequence[TradeOutline]) -> None:
-    """Mark one rejected trade for a new block, or else one for each of its new funds."""
+    """Mark as resent a rejected trade with the values of a new block, or one for each of its new funds.
+
+    Of two equal rejected rows of 100 in one file, a new block of 100 marks one. If they came in two files, it
+    marks both.
+    """
     for unit in units:
         fitting = _iter_fitting(trades, unit)
         if (first := next(fitting, None)) is None:

@@ -154,7 +154,10 @@ def _is_cash_rounding(pairs: Sequence[_Figures], currency: str, parts: Decimal =
 
 
 def _measure_parts(trade: Result | OpenTrade) -> Decimal:
-    """Return the most by which the parts of one fund's net amount differ together, tolerated ones too."""
+    """Return the largest sum of one fund's differences, including tolerated ones, without the net amount's.
+
+    A fund whose commission and tax each differ by 1 has the sum 2.
+    """
     funds = ((_measure(one) for one in fund.differences if one.field != "net") for fund in trade.funds)
     return max((total(filter(None, gaps)) for gaps in funds), default=Decimal(0))
 

@@ -212,7 +212,7 @@ def _has_accepted_amounts(connection: sqlite3.Connection, trade: str) -> bool:
 def _add_rounding_term(
     view: StoreReader, index: TradeIndex, institution: str, sides: Sides, seen: RuleCure, *, today: date
 ) -> RuleCure:
-    """Widen the tolerances for the differences seen so far to the rounding term, so that no other follows."""
+    """Widen a cure's tolerances to the rounding term, so that the next rounding needs no further cure."""
     term = draft_rounding_term(view, index, institution, sides, today, seen=seen.tolerances)
     for lei in sides:
         term = fit_to_mandate(term, seen.tolerances, view.network_state.mandates.get_bounds(lei))

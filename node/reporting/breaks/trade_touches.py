@@ -55,7 +55,10 @@ def _list_breaks(store: sqlite3.Connection, results: Sequence[Result]) -> Iterat
 
 
 def _may_pass(store: sqlite3.Connection, cause: TouchCause, end: Result) -> bool:
-    """Return whether the firms' systems may have ended a break by themselves, with this result."""
+    """Return whether a break may have ended without a person. end: the result that has ended it.
+
+    A firm's system can accept a rounding difference of 1 yen. If new rules ended it, people have signed them.
+    """
     if cause is not TouchCause.ROUNDING:
         return cause in _MAY_PASS
     # A system affirms or restates within its own tolerance. A rematch follows rules that people have signed.
@@ -112,7 +115,11 @@ def _read_sending_times(view: StoreReader, result: Result, times: LedgerTimeCach
 
 
 def _name_late_step(in_time: set[Source], late: set[Source]) -> TouchCause:
-    """Name the missed step of a trade that has ended, by its messages. New rules end one without any."""
+    """Name the step that was missing at the deadline, by the messages that came in time and late.
+
+    A confirmation in time, and only an affirmation later, is UNAFFIRMED. A trade that new rules have ended
+    has no late messages.
+    """
     had, came = {one.kind for one in in_time}, {one.kind for one in late}
     if Kind.CONFIRMATION in had and came == {Kind.AFFIRMATION}:
         return TouchCause.UNAFFIRMED

@@ -358,7 +358,10 @@ def _resolve_resent(
 
 
 def _leaves_trade_live(view: StoreReader, institution: str, rejection: ScannedRejection) -> bool:
-    """Return whether a message was a change. The replacement of a rejected message counts as new."""
+    """Return whether a rejected message was to change a trade, which therefore stands as it was.
+
+    That holds if the rejected J2 replaces an accepted J1. If J1 was rejected too, J2 counts as a new trade.
+    """
     change, connection = rejection.change, view.connection
     if change is None or change.is_cancellation or change.target in ("", rejection.reference):
         return change is not None
