@@ -159,7 +159,10 @@ def queue_answer(connection: sqlite3.Connection, lei: str, answer: CustodianAnsw
 
 
 def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -> SettledPart:
-    """Derive the remaining quantity from the previously settled one, to tell equal parts apart."""
+    """Derive the remaining quantity from the previously settled one, to tell equal parts apart.
+
+    Of 1,000 instructed, a part of 300 after an earlier 300 leaves 400, whereas the first has left 700.
+    """
     if part.remains is not None or before is None:
         return part
     remains = total((instructed, -before, -part.quantity))
@@ -392,7 +395,10 @@ def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse
 
 
 def _since_the_opposite(earlier: list[str], answer: CustodianAnswer) -> Iterator[str]:
-    """Yield the responses since the last reversal or, for a reversal, since the last settlement."""
+    """Yield the responses since the last reversal or, for a reversal, since the last settlement.
+
+    After a settlement of 300 and its reversal, a further settlement of 300 is no repeat of the first.
+    """
     for text in earlier:
         known = _ANSWER.validate_json(text)
         if known.settled is not None and known.takes_back is not answer.takes_back:

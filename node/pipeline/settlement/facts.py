@@ -57,7 +57,10 @@ class TradeFacts:
     due: Mapping[str, SettlementInstruction] = field(default_factory=dict)
 
     def list_keys(self) -> list[str]:
-        """List the funds, those that lose quantity first: a fund that gains must see their cancellations."""
+        """List the funds, those that lose quantity first: a fund that gains must see their cancellations.
+
+        If 100 shares move from F2 to F1, F2 comes first.
+        """
         losing = {
             key
             for key, (*_, last) in self.instructions.items()

@@ -381,7 +381,10 @@ def is_instructed_by_hand(connection: sqlite3.Connection, trade: str, lei: str) 
 def _may_be_instructed_by_hand(
     connection: sqlite3.Connection, network: Network, trade: str, new: SettlementInstruction
 ) -> bool:
-    """Return whether the owner of `new` has said so of a cancelled trade, or has left open whether it has."""
+    """Return whether the owner of the instruction `new` may have instructed a cancelled trade by hand.
+
+    Its answer decides. Without one it may have, if it was asked, or if the trade or its instruction was late.
+    """
     lei = new.owner.lei or ""
     if list_answers(connection, trade, lei, LATE_RELEASE):
         return is_instructed_by_hand(connection, trade, lei)

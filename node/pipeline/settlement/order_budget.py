@@ -21,7 +21,11 @@ from node.pipeline.history.message_state import list_echoes
 def iter_beyond_order(
     connection: sqlite3.Connection, result: Result, role: Role, others: PositionReader, orders: str
 ) -> Iterator[tuple[Role, PositionRow]]:
-    """Yield the firm and each earlier trade of the order, if all exceed it. orders: as in a `Proof`."""
+    """Yield the firm's role and each earlier trade of an order, if with this one they exceed its size.
+
+    An order of 1,000 has a trade of 700. A further one of 400 yields that; one of 300 yields nothing. orders:
+    as in a `Proof`.
+    """
     if not _is_one_order(orders) or (size := _read_size(connection, result, role)) is None:
         return
     ahead = [one for one in others.list_of_order(orders) if _is_one_order(one[0].orders)]

@@ -211,7 +211,11 @@ def _without_denied(responses: list[StoredResponse]) -> tuple[CustodianAnswer, .
 
 
 def _reconciled(progress: Progress, stored: Standing, *, is_taken_back: bool) -> tuple[Progress, Standing]:
-    """Derive the standing from the answers, but keep the conclusions that they alone do not give."""
+    """Derive the standing from the custodian's answers, unless the stored standing knows more.
+
+    300 of 700 have settled, and the rest is cancelled. The answers give KEPT, but a stored SETTLED stays: the
+    trade was amended to 300.
+    """
     standing = standing_at(progress, is_taken_back=is_taken_back)
     if (stored, standing) == (Standing.KEPT, Standing.SETTLED):
         return progress, stored  # the trade has changed since
