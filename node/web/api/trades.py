@@ -100,14 +100,19 @@ def _listed(
 
 
 def load_trade_with_outcome(view: StoreReader, rights: AccessRights, reference: str) -> TradeShown | None:
-    """Load a trade's details, and for one of its two parties its outcome."""
+    """Load a trade's details, and for one of its two parties its near match and outcome."""
     shown = load_trade_details(view, rights, reference, explains=True)
     if shown is None or rights.copy_scope is not None:
         return shown
     why = explain_with_approvals(view, rights.institution, shown.trade.trade, current_time())
-    return shown.model_copy(
+    return add_near_match(view, shown).model_copy(
         update={"outcome": why and why.outcome, "guest_side": list_guest_sources(view, shown.trade.trade)}
     )
+
+
+def add_near_match(view: StoreReader, shown: TradeShown) -> TradeShown:
+    """Add the trade that was probably meant, for one of the two parties. This may decode hundreds."""
+    return shown.model_copy(update={"partner": find_near_match(view.connection, shown.trade.trade)})
 
 
 def load_trade_details(
@@ -140,7 +145,6 @@ def load_trade_details(
         change=state.change,
         candidates=last.candidates if last is not None else (),
         also=tuple(other.summary.id for other in others),
-        partner=find_near_match(view.connection, trade.trade),
         agreed=build_agreement(find_agreed(view.connection, trade.trade)),
     )
 

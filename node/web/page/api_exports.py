@@ -15,7 +15,7 @@ from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import wait_for_full_index
-from node.web.page.trades_view import export_funds
+from node.web.page.trades_view import export_funds, read_fund_rows
 
 
 async def export_for_api(
@@ -33,7 +33,8 @@ async def export_for_api(
             await wait_for_full_index(sources)
             traded = DateRange(query.trade_date, query.trade_date) if query.trade_date else None
             search = SearchQuery(traded=traded, settles=query.settlement_date)
-            response = await export_funds(sources, rights, search, get_translator("en"), "funds.csv")
+            say = get_translator("en")
+            response = await export_funds("funds.csv", read_fund_rows(sources, rights, search, say), say)
         assert response.events is not None, "exports are streamed"
         sources.close_idle()  # the stream may never start: after HEAD, or if the client has too many streams
         return replace(response, events=_close_after(response.events, stack.pop_all()))

@@ -192,26 +192,20 @@ async def _export(
     try:
         search = replace(_parse(asked), limit=ENTRIES_MAX)
         first = await _load(sources, reader, search)
-        batches = partial(_batches, sources, reader, search, first, say)
+        batches = _batches(sources, reader, search, first, say)
         if file.endswith(".xlsx"):
-            await _check_size(batches())
+            batches = await workbook.check_length(batches)
     except InvalidAuditSearchError as error:
         return _show(reader, asked, wrong=str(error))
+    except workbook.TooManyRowsError:
+        return _show(reader, asked, wrong="audit_too_many_rows")
     header = [*say("audit_columns", zone=sources.time_zone).split("|"), say("guests_one"), say("guests_side")]
-    return await table_response(file, say("audit"), header, batches())
-
-
-async def _check_size(batches: AsyncIterator[list[list[Cell]]]) -> None:
-    """Raise InvalidAuditSearchError before the download begins if a workbook cannot take all rows."""
-    count = 0
-    async for rows in batches:
-        if (count := count + len(rows)) > workbook.ROWS_MAX:
-            raise InvalidAuditSearchError("audit_too_many_rows")
+    return await table_response(file, say("audit"), header, batches)
 
 
 async def _batches(
     sources: PageData, reader: Viewer, search: AuditSearch, page: AuditPage, say: Translator
-) -> AsyncIterator[list[list[Cell]]]:
+) -> AsyncIterator[workbook.Batch]:
     number = 0
     while True:
         numbered = enumerate(page.entries, number + 1)

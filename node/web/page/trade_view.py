@@ -38,7 +38,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import ListedTrade, TradeShown, build_agreement
-from node.web.api.trades import load_trade_details
+from node.web.api.trades import add_near_match, load_trade_details
 from node.web.page.actions_view import ActionPanel, build_action_panel, read_back
 from node.web.page.approvals_view import (
     ProposalCard,
@@ -215,7 +215,8 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
     trade, is_whole = shown.trade, rights.copy_scope is None
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
     if is_whole:
-        shown, trade = _with_last_agreement(store, shown), _with_own_terms(store, trade, reader)
+        shown = _with_last_agreement(store, add_near_match(store, shown))
+        trade = _with_own_terms(store, trade, reader)
     names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
     statements = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
     calculation = shown.calculation

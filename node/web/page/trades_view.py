@@ -248,38 +248,27 @@ async def _export(
     if path == FILE:
         columns = [*say.texts["trades_columns"].split("|"), say("guests_side")]
         return await csv_response("trades", columns, _rows(sources, reader.rights, first.meant, say))
+    batches = read_fund_rows(sources, reader.rights, first.meant, say)
     if file.endswith(".xlsx") and first.found.lines and reader.rights.copy_scope is None:
-        rows = first.totals.funds if first.totals is not None else TOTALLED_MAX
-        # The index undercounts: it knows neither the funds of an unpaired trade nor a fund's parts.
-        if rows > workbook.ROWS_MAX or await _is_too_long(
-            _fund_rows(sources, reader.rights, first.meant, say)
-        ):
-            return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
-    return await export_funds(sources, reader.rights, first.meant, say, file)
+        with suppress(workbook.TooManyRowsError):
+            # The index undercounts: it knows neither the funds of an unpaired trade nor a fund's parts.
+            if (first.totals.funds if first.totals is not None else TOTALLED_MAX) <= workbook.ROWS_MAX:
+                return await export_funds(file, await workbook.check_length(batches), say)
+        return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
+    return await export_funds(file, batches, say)
 
 
-async def export_funds(
-    sources: PageData, rights: AccessRights, search: SearchQuery, say: Translator, file: str
-) -> HttpResponse:
-    """Export a search with a row for each fund, for the page and the API. The index must be complete."""
-    batches = _fund_rows(sources, rights, search, say)
+async def export_funds(file: str, batches: AsyncIterator[workbook.Batch], say: Translator) -> HttpResponse:
+    """Stream the rows of `read_fund_rows`, for the page and the API."""
     return await table_response(file, say("export_sheet"), list_columns(say), batches)
 
 
-async def _is_too_long(batches: AsyncIterator[list[list[workbook.Cell]]]) -> bool:
-    count = 0
-    async for rows in batches:
-        if (count := count + len(rows)) > workbook.ROWS_MAX:
-            return True
-    return False
-
-
-async def _fund_rows(
+async def read_fund_rows(
     sources: PageData, rights: AccessRights, asked: SearchQuery, say: Translator
-) -> AsyncIterator[list[list[workbook.Cell]]]:
-    def read(
-        some: SearchQuery, store: StoreReader, index: TradeIndex
-    ) -> tuple[list[list[workbook.Cell]], int | None]:
+) -> AsyncIterator[workbook.Batch]:
+    """Yield a row for each fund of a search's trades. The index must be complete."""
+
+    def read(some: SearchQuery, store: StoreReader, index: TradeIndex) -> tuple[workbook.Batch, int | None]:
         found = search_trade_lines(rights, some, store, index)
         return build_fund_rows(store, rights, found.lines, say), found.next
 

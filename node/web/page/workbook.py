@@ -4,6 +4,7 @@ Rows go to a temporary file as they come, so memory does not grow with them.
 """
 
 import asyncio
+import pickle
 import re
 import tempfile
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
@@ -24,14 +25,37 @@ _WIDTH: Final = 18
 _UNWRITABLE: Final = re.compile(r"[\x00-\x08\x0b-\x1f\ufffe\uffff\ud800-\udfff]|_(?=x[0-9A-Fa-f]{4}_)")
 
 Cell = str | int | Decimal | date | datetime | None
+Batch = Sequence[Sequence[Cell]]
 
 
 class TooManyRowsError(ConnectionAbortedError):
-    """A table has outgrown ROWS_MAX while it was written. The browser reports a failed download."""
+    """A table has more than ROWS_MAX rows. If the download has begun, the browser reports its failure."""
+
+
+async def check_length(rows: AsyncIterator[Batch]) -> AsyncIterator[Batch]:
+    """Read all rows before a download begins, and return them again. Raises TooManyRowsError."""
+    spooled = _spool(rows)
+    await anext(spooled)
+    return spooled
+
+
+async def _spool(rows: AsyncIterator[Batch]) -> AsyncIterator[Batch]:
+    """Copy the batches to a temporary file. Yield an empty one when that is done, and then the copies."""
+    count, batches = 0, 0
+    with tempfile.TemporaryFile() as file:
+        async for some in rows:
+            count, batches = count + len(some), batches + 1
+            if count > ROWS_MAX:
+                raise TooManyRowsError
+            pickle.dump(some, file)
+        file.seek(0)
+        yield ()
+        for _ in range(batches):
+            yield pickle.load(file)  # noqa: S301 - written above, to a file without a name
 
 
 async def write_workbook(
-    title: str, header: Sequence[str], rows: AsyncIterator[Sequence[Sequence[Cell]]]
+    title: str, header: Sequence[str], rows: AsyncIterator[Batch]
 ) -> AsyncGenerator[bytes, None]:
     """Yield the bytes of a workbook with one sheet; until it is complete, an empty chunk for each batch."""
     sheet = _SheetWriter(title, header)
@@ -72,7 +96,7 @@ class _SheetWriter:
             cell.alignment = Alignment(wrap_text=True, vertical="top")
         self._sheet.append(cells)
 
-    def add(self, rows: Sequence[Sequence[Cell]]) -> None:
+    def add(self, rows: Batch) -> None:
         """Append rows. Raises TooManyRowsError."""
         self._rows += len(rows)
         if self._rows > ROWS_MAX:
