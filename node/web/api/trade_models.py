@@ -1,7 +1,7 @@
 """The API's models for trades: a paged list, and one trade with all its figures."""
 
 from collections.abc import Set as AbstractSet
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -146,6 +146,17 @@ class TradeShown(OutputModel):
     agreed: Agreement | None = None
     outcome: FirmOutcome | None = None
     guest_side: tuple[GuestSource, ...] | None = None
+
+
+class TradeFigures(NamedTuple):
+    """A trade's status, its broker's LEI, and those fields of TradeShown that have its figures."""
+
+    status: TradeStatus
+    broker: str
+    broker_said: tuple[SaidOfTrade, ...]
+    investor_said: tuple[SaidOfTrade, ...]
+    funds: tuple[FundShown, ...]
+    agreed: Agreement | None
 
 
 def build_agreement(agreed: AgreedTrade | None, held: AbstractSet[str] = frozenset()) -> Agreement | None:

@@ -28,6 +28,7 @@ from node.web.api.third_party_trades import build_third_party_trade, find_candid
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import (
     ListedTrade,
+    TradeFigures,
     TradeListQuery,
     TradePage,
     TradeShown,
@@ -121,32 +122,62 @@ def load_trade_details(
     """Load the latest trade with this reference or id; None if the client may see no such trade."""
     if rights.copy_scope is not None:
         return _third_party_trade_by_reference(view, rights, rights.copy_scope, reference)
-    own = (
-        name for name in find_trade_ids(view, reference, rights.institution) if _is_own(view, rights, name)
-    )
-    found = [stored for name in own if (stored := read_trade(view.connection, name)) is not None]
-    if not found:
+    if not (found := _find_own_trades(view, rights, reference)):
         return None
     stored, *others = found
     state = read_released_state(view, stored.summary.id, explains=explains)
-    trade, last = _listed(view, rights, stored, state), state.last
-    reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
+    trade, last, figures = (
+        _listed(view, rights, stored, state),
+        state.last,
+        _read_figures(view, rights, stored, state),
+    )
     return TradeShown(
         trade=trade,
         terms=last.terms if last is not None else read_sides(view.connection, trade.trade)[0].terms,
-        broker_said=list_statements(view.connection, trade.trade, Role.BROKER, reader)
-        or list_cancelled_statements(stored, Role.BROKER, reader),
-        investor_said=list_statements(view.connection, trade.trade, Role.INVESTOR, reader)
-        or list_cancelled_statements(stored, Role.INVESTOR, reader),
+        broker_said=figures.broker_said,
+        investor_said=figures.investor_said,
         block_differences=state.block_differences,
-        funds=list_fund_states(state, find_uti_scope(view.connection, view.network.id.hex(), state.last)),
+        funds=figures.funds,
         calculation=state.calculation,
         problems=last.problems if last is not None else (),
         change=state.change,
         candidates=last.candidates if last is not None else (),
         also=tuple(other.summary.id for other in others),
-        agreed=build_agreement(find_agreed(view.connection, trade.trade)),
+        agreed=figures.agreed,
     )
+
+
+def load_trade_figures(view: StoreReader, rights: AccessRights, reference: str) -> TradeFigures | None:
+    """Load the part of a trade's details that an export by fund needs."""
+    if rights.copy_scope is None:
+        for stored in _find_own_trades(view, rights, reference)[:1]:
+            return _read_figures(view, rights, stored, read_released_state(view, stored.summary.id))
+        return None
+    if (shown := load_trade_details(view, rights, reference)) is None:
+        return None
+    said = shown.broker_said, shown.investor_said
+    return TradeFigures(shown.trade.status, shown.trade.broker_lei, *said, shown.funds, shown.agreed)
+
+
+def _find_own_trades(view: StoreReader, rights: AccessRights, reference: str) -> list[TradeView]:
+    own = (
+        name for name in find_trade_ids(view, reference, rights.institution) if _is_own(view, rights, name)
+    )
+    return [stored for name in own if (stored := read_trade(view.connection, name)) is not None]
+
+
+def _read_figures(
+    view: StoreReader, rights: AccessRights, stored: TradeView, state: ReleasedState
+) -> TradeFigures:
+    connection, trade = view.connection, stored.summary
+    reader = Role.BROKER if rights.institution == trade.broker else Role.INVESTOR
+    broker_said, investor_said = (
+        list_statements(connection, trade.id, role, reader) or list_cancelled_statements(stored, role, reader)
+        for role in (Role.BROKER, Role.INVESTOR)
+    )
+    funds = list_fund_states(state, find_uti_scope(connection, view.network.id.hex(), state.last))
+    agreed = build_agreement(find_agreed(connection, trade.id))
+    return TradeFigures(trade.status, trade.broker, broker_said, investor_said, funds, agreed)
 
 
 def _third_party_trade_by_reference(

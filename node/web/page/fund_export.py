@@ -12,8 +12,8 @@ from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.api.trade_models import TradeShown
-from node.web.api.trades import load_trade_details
+from node.web.api.trade_models import TradeFigures
+from node.web.api.trades import load_trade_figures
 from node.web.page.fund_figures import field_label, split_fees
 from node.web.page.fund_pairs import FundPair, FundSide, list_stepped_out, pair_funds
 from node.web.page.renderer import Translator, in_language
@@ -55,20 +55,20 @@ def build_fund_rows(
     for line in lines:
         origin = describe_guest_side(store, rights, line.id, say.language)
         rows += (
-            [*row, origin] for row in _rows(load_trade_details(store, rights, line.id), rights, line, say)
+            [*row, origin] for row in _rows(load_trade_figures(store, rights, line.id), rights, line, say)
         )
     return rows
 
 
 def _rows(
-    shown: TradeShown | None, rights: AccessRights, line: TradeLine, say: Translator
+    shown: TradeFigures | None, rights: AccessRights, line: TradeLine, say: Translator
 ) -> Iterator[list[Cell]]:
     pairs = [FundPair("", None, FundSide({}), FundSide({}))]
     if shown is not None:
-        reader = Role.BROKER if rights.institution == shown.trade.broker_lei else Role.INVESTOR
+        reader = Role.BROKER if rights.institution == shown.broker else Role.INVESTOR
         pairs = pair_funds(shown, reader)
     stepped_out = list_stepped_out(shown)
-    is_cancelled = shown is not None and shown.trade.status is TradeStatus.CANCELLED
+    is_cancelled = shown is not None and shown.status is TradeStatus.CANCELLED
     for pair in pairs:
         both = [_figures(side.values, is_bond=line.is_bond) for side in (pair.yours, pair.theirs)]
         nets, currencies = ([one.get(name) for one in both] for name in ("net", "amount_currency"))

@@ -10,6 +10,7 @@ import tempfile
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from datetime import date, datetime
 from decimal import Decimal
+from functools import lru_cache
 from typing import IO, Any, Final
 
 from openpyxl import Workbook
@@ -21,6 +22,7 @@ XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet
 ROWS_MAX: Final = 50_000
 DIGITS_MAX: Final = 15  # Excel rounds a number with more
 _CHUNK_BYTES: Final = 256 * 1024
+_CELLS_KEPT: Final = 1_024
 _WIDTH: Final = 18
 _UNWRITABLE: Final = re.compile(r"[\x00-\x08\x0b-\x1f\ufffe\uffff\ud800-\udfff]|_(?=x[0-9A-Fa-f]{4}_)")
 
@@ -90,7 +92,9 @@ class _SheetWriter:
         self._sheet.freeze_panes = "A2"
         for column in range(1, len(header) + 1):
             self._sheet.column_dimensions[get_column_letter(column)].width = _WIDTH
-        cells = [self._cell(name) for name in header]
+        # openpyxl gives a cell its place only as it writes it, so equal values can share one.
+        self._styled = lru_cache(_CELLS_KEPT)(self._build_cell)
+        cells = [self._build_cell(_escape(name), "@", "s") for name in header]
         for cell in cells:
             cell.font, cell.fill = Font(bold=True), PatternFill("solid", fgColor="EAF1F9")
             cell.alignment = Alignment(wrap_text=True, vertical="top")
@@ -127,12 +131,16 @@ class _SheetWriter:
             decimals = len(text.partition(".")[2])
             # As digits: openpyxl would write a Decimal through a float.
             return self._styled(text, "#,##0" + ("." + "0" * decimals if decimals else ""), "n")
-        return self._styled(_UNWRITABLE.sub(lambda found: f"_x{ord(found[0]):04X}_", text), "@", "s")
+        return self._styled(_escape(text), "@", "s")
 
-    def _styled(self, value: str | date, number_format: str, data_type: str = "") -> Any:
+    def _build_cell(self, value: str | date, number_format: str, data_type: str = "") -> Any:
         cell = WriteOnlyCell(self._sheet)
         cell.value = value
         cell.number_format = number_format
         if data_type:
             cell.data_type = data_type  # else text that begins with = would be a formula
         return cell
+
+
+def _escape(text: str) -> str:
+    return _UNWRITABLE.sub(lambda found: f"_x{ord(found[0]):04X}_", text)
