@@ -12,10 +12,11 @@ from canonical.result import TradeStatus
 from node.pipeline.trade_view.own_terms import role_in
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.causes import BreakFinder
 from node.reporting.breaks.mismatch_cause import classify_fields
 from node.reporting.breaks.models import Acts, FigurePair, OpenCause, OpenRow, WaitsFor, Words
 from node.reporting.breaks.open_trade import OpenTrade
-from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer
+from node.reporting.breaks.open_trade_reader import build_viewer
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder, gross_amount
 from node.reporting.breaks.queue_models import ColumnValues, QueueCause, QueueItem
 from node.reporting.breaks.reasons import REFUSING, UNSENT, Kind
@@ -50,22 +51,22 @@ _CAUSES_BY_KIND: Final[Mapping[str, QueueCause]] = {
 def list_break_items(
     builder: QueueItemBuilder,
     listed: Sequence[IndexedTrade],
-    facts: OpenTradeReader,
+    trades: Sequence[OpenTrade],
+    causes: BreakFinder,
     rejected: UnresolvedRejections,
     *,
     with_waiting: bool,
 ) -> Iterator[QueueItem]:
     """Yield an item for each open trade, and for each other rejection.
 
-    with_waiting: false leaves out the trades that wait for others, unless they have been agreed.
+    trades: the details of `listed`. with_waiting: false leaves out the trades that wait for others, unless
+    they have been agreed.
     """
     view, institution = builder.view, builder.institution
-    trades, files = facts.of(view, institution, listed, builder.at), describe_files(rejected.messages)
+    files = describe_files(rejected.messages)
     indexed, details = {one.id: one for one in listed}, {one.id: one for one in trades}
     placed = set[str | None]()
-    for cause in facts.causes.of(
-        trades, build_viewer(view, institution), sys.maxsize, on_error=view.report_error
-    ):
+    for cause in causes.of(trades, build_viewer(view, institution), sys.maxsize, on_error=view.report_error):
         rows = defaultdict[str, list[OpenRow]](list)
         for row in cause.rows:
             rows[row.trade].append(row)

@@ -16,6 +16,7 @@ from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.backlog import read_backlog
 from node.reporting.breaks.cures import CureOffer
 from node.reporting.breaks.models import WaitsFor
+from node.reporting.breaks.open_trade import OpenTrade
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_items import list_break_items
@@ -88,8 +89,9 @@ class WorkQueueReader:
         if listed != self._listed:  # the reader of facts recognises an unchanged list by its identity
             self._listed = listed
         builder = QueueItemBuilder(view, institution, at)
-        breaks = list(
-            list_break_items(builder, self._listed, self._facts, rejected, with_waiting=with_waiting)
+        trades = self._facts.of(view, institution, self._listed, at)
+        breaks = list_break_items(
+            builder, self._listed, trades, self._facts.causes, rejected, with_waiting=with_waiting
         )
         reading = QueueReading(
             builder=builder,
@@ -98,14 +100,14 @@ class WorkQueueReader:
             seconds_max=seconds_max,
             failing=failing,
             rejected=rejected,
-            breaks=breaks,
+            breaks=list(breaks),
             of_guests=self._list_guest_items(view, index, at, seconds_max),
         )
         items = collect_items(reading)
         add_notes_and_assignees(builder, items, listed, halves)
         uninstructed = total_uninstructed(items.values(), is_complete=self._listers.settlement.is_complete)
         waiting = _take_waiting(items, with_waiting=with_waiting)
-        cures = self._list_cures(reading, items)
+        cures = self._list_cures(reading, items, trades)
         return WorkQueue(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -122,10 +124,11 @@ class WorkQueueReader:
             uninstructed=uninstructed,
         )
 
-    def _list_cures(self, reading: QueueReading, items: dict[str, QueueItem]) -> tuple[CureOffer, ...]:
+    def _list_cures(
+        self, reading: QueueReading, items: dict[str, QueueItem], trades: Sequence[OpenTrade]
+    ) -> tuple[CureOffer, ...]:
         if is_guest_id(self._institution):  # its sponsor keeps its data
             return ()
-        trades = self._facts.of(reading.builder.view, self._institution, self._listed, reading.builder.at)
         return self._cures.list_offers(reading.builder, reading.index, items, trades, reading.seconds_max)
 
     def _list_guest_items(
