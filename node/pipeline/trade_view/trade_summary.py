@@ -26,7 +26,7 @@ from node.pipeline.history.cancelled_trades import PastStatement, list_last_stat
 from node.pipeline.history.own_references import find_booked_references
 from node.pipeline.history.sides import open_state
 from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
-from node.pipeline.trade_view.half_outline import HalfOutline, read_pair
+from node.pipeline.trade_view.half_outline import HalfOutline, read_halves, read_pair
 
 OPEN = (
     TradeStatus.UNMATCHED,
@@ -126,6 +126,15 @@ def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = 
 def read_trades(connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]]) -> list[TradeView]:
     """Read many trades at once as they were released, each given by its halves."""
     return _summarize_all(connection, trades, read_progress(connection, (halves[0].id for halves in trades)))
+
+
+def read_named_trades(connection: sqlite3.Connection, names: Sequence[str]) -> list[TradeView | None]:
+    """Return what `read_trade` does for each of many ids, with a few statements for all."""
+    halves = read_halves(connection, names)
+    others = read_halves(connection, [one.other for one in halves.values() if one.other])
+    pairs = [(one, other) if (other := others.get(one.other or "")) else (one,) for one in halves.values()]
+    found = dict(zip(halves, read_trades(connection, pairs), strict=True))
+    return [found.get(name) or read_trade(connection, name) for name in names]
 
 
 def list_trades_in_security(

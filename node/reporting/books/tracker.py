@@ -202,7 +202,7 @@ class BooksTracker:
             names.update(one.id for one in index.list_day(self._lei, day, only_open=False))
         now, reader, self._days = StoreSnapshot(store), TradeLineReader(view, self._lei), days
         self._marks = ComparedMarks(known=dict(now.known), unsettled=now.unsettled)
-        changed = {block for name in names for block in self._put(name, reader.read(name))}
+        changed = {block for name, lines in reader.read(list(names)) for block in self._put(name, lines)}
         return changed | self._read_open(view, index, reader) if days else changed
 
     def _put(self, trade: str, lines: Sequence[TradedShare]) -> set[BookBlock]:

@@ -25,13 +25,14 @@ from node.pipeline.settlement.records import InstructionRecord, load_instruction
 from node.pipeline.tables.book_rows import BookBlock, BookRow
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot
-from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
+from node.pipeline.trade_view.trade_summary import TradeSummary, TradeView, read_named_trades
 from node.reporting.books.figures import TradedShare
 from node.reporting.books.open_lines import read_open_rows
 from node.reporting.breaks.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import LedgerTimeCache
 
+_BATCH: Final = 200  # trades
 _ZERO: Final = Decimal(0)
 
 
@@ -60,10 +61,16 @@ class TradeLineReader:
         self._view, self._lei = view, lei
         self._times = LedgerTimeCache(view.connection)
 
-    def read(self, name: str) -> list[TradedShare]:
-        """Return a trade's agreed funds, and its outdated instructions that have settled or still can."""
+    def read(self, names: Sequence[str]) -> Iterator[tuple[str, list[TradedShare]]]:
+        """Yield each trade's agreed funds, and its outdated instructions that have settled or still can."""
+        for first in range(0, len(names), _BATCH):
+            some = names[first : first + _BATCH]
+            for name, found in zip(some, read_named_trades(self._view.connection, some), strict=True):
+                yield name, self._list_lines(name, found)
+
+    def _list_lines(self, name: str, found: TradeView | None) -> list[TradedShare]:
         store = self._view.connection
-        found, records = read_trade(store, name), load_instructions(store, self._lei, name)
+        records = load_instructions(store, self._lei, name)
         trade = found.summary if found is not None and found.summary.id == name else None
         agreed, lines = find_record(store, trade) if trade is not None else None, list[TradedShare]()
         if trade is not None and agreed is not None:
