@@ -37,14 +37,13 @@ from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.manual_funds import list_manual_funds
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_responses
 from node.pipeline.ssis.ssi import find_ssis, list_ssis
-from node.pipeline.trade_view.own_terms import find_record, role_in
+from node.pipeline.trade_view.own_terms import find_record, role_in, with_agreed_terms, with_own_terms
 from node.pipeline.trade_view.sides import read_sides
 from node.pipeline.trade_view.trade_ids import list_halves
-from node.pipeline.trade_view.trade_summary import list_trades_in_security
+from node.pipeline.trade_view.trade_summary import TradeSummary, list_trades_in_security, read_trade
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
-from node.reporting.trade_index.trades import IndexedTrade
 
 _TRADE_DAYS_MAX: Final = 14  # before its settlement date
 _IN_POSITIONS: Final = """SELECT DISTINCT trade FROM instruction
@@ -74,6 +73,7 @@ class AllegedFundFinder:
         self._list_trades, self._load = cache(self._find_trades), cache(self._load_instructions)
         self._get_terms, self._get_state = cache(self._read_terms), cache(self._read_state)
         self._index_positions = cache(self._read_positions)
+        self._index_quantities = cache(self._read_quantities)
         self.get_trade = cache(lambda name: read_indexed_trade(view.connection, name, lei))
 
     @property
@@ -112,10 +112,23 @@ class AllegedFundFinder:
             entries = self._load(named.trade).get(named.fund_key, [])
         return list(self._compare_instructed(allegement, isin, entries))
 
+    def list_of_quantity(self, allegement: SettlementAllegement) -> list[AllegedFund]:
+        """List those of `list_similar` whose trade may have the alleged quantity, or has its UTI."""
+        place = self.find_isin(allegement), allegement.trade_date, allegement.settlement_date
+        trades, index = self._list_trades(*place), self._index_quantities(*place)
+        if allegement.quantity is not None:
+            keys = (allegement.quantity, allegement.uti, None)
+            trades = [trades[at] for at in sorted({at for key in keys for at in index.get(key, ())})]
+        return self._compare_trades(allegement, trades)
+
     def list_similar(self, allegement: SettlementAllegement) -> list[AllegedFund]:
-        """List all funds and open trades that fit an allegement. This reads every trade in its security."""
+        """List all funds and open trades that fit an allegement. This compares each trade in its security."""
+        place = self.find_isin(allegement), allegement.trade_date, allegement.settlement_date
+        return self._compare_trades(allegement, self._list_trades(*place))
+
+    def _compare_trades(self, allegement: SettlementAllegement, trades: Iterable[str]) -> list[AllegedFund]:
         isin, found = self.find_isin(allegement), list[AllegedFund]()
-        for trade in self._list_trades(isin, allegement.trade_date, allegement.settlement_date):
+        for trade in trades:
             entries = (entry for fund in self._load(trade).values() for entry in fund)
             found += self._compare_instructed(allegement, isin, entries)
             for key, state, terms in self._get_terms(trade):
@@ -133,6 +146,20 @@ class AllegedFundFinder:
                 index.setdefault((entry.instruction.own_account, entry.instruction.quantity), []).append(
                     entry
                 )
+        return index
+
+    def _read_quantities(self, isin: str, traded: date | None, due: date | None) -> dict[object, list[int]]:
+        """Index the places in `_find_trades` by quantity and UTI; under None if any quantity may fit."""
+        index = dict[object, list[int]]()
+        for at, trade in enumerate(self._list_trades(isin, traded, due)):
+            sent = (one.instruction for fund in self._load(trade).values() for one in fund)
+            keys: set[object] = {key for one in sent for key in (one.quantity, one.uti)}
+            for _, state, terms in self._get_terms(trade):
+                keys.update((terms.quantity, *terms.parts))
+                if state is FundState.UNAGREED and not terms.parts:
+                    keys.add(None)
+            for key in keys:
+                index.setdefault(key, []).append(at)
         return index
 
     def _find_trades(self, isin: str, traded: date | None, due: date | None) -> list[str]:
@@ -195,10 +222,12 @@ class AllegedFundFinder:
 
     def _read_terms(self, name: str) -> list[tuple[str, FundState, FundTerms]]:
         """List a trade's agreed funds without an instruction, or else the trade as the firm sees it."""
-        if (trade := self.get_trade(name)) is None:
+        if (found := read_trade(self._connection, name)) is None:
             return []
-        instructed, movement = self._load(name), find_movement(role_in(trade, self._lei), trade.side)
-        if (agreed := find_record(self._connection, trade)) is None:
+        role, agreed = role_in(found.summary, self._lei), find_record(self._connection, found.summary)
+        trade = with_own_terms(found, role) if agreed is None else with_agreed_terms(found.summary, agreed)
+        instructed, movement = self._load(name), find_movement(role, trade.side)
+        if agreed is None:
             terms = FundTerms(movement, trade.trade_date, trade.settlement_date, trade.quantity)
             if not trade.is_open or instructed:
                 return []
@@ -221,7 +250,7 @@ class AllegedFundFinder:
             for key, one in funds.items()
         ]
 
-    def _list_parts(self, trade: IndexedTrade) -> set[Decimal]:
+    def _list_parts(self, trade: TradeSummary) -> set[Decimal]:
         """List an open trade's quantities by fund, as stated by each side that has allocated all of it."""
         parts = set[Decimal]()
         for side in read_sides(self._connection, *list_halves(self._connection, [trade.id])):
@@ -236,7 +265,7 @@ class AllegedFundFinder:
                 parts.update(quantity for _, quantity in stated)
         return parts
 
-    def _list_manual(self, trade: IndexedTrade, movement: Movement, keys: list[str]) -> Iterable[str]:
+    def _list_manual(self, trade: TradeSummary, movement: Movement, keys: list[str]) -> Iterable[str]:
         """List those of an agreed trade's funds that the firm instructs by other means."""
         if self._span is None or not was_agreed_within(self._connection, trade.id, self._span):
             return keys

@@ -127,25 +127,28 @@ def _tie_group(
     removed: how many further ones the custodian has removed. Each of those has used up an instruction.
     """
     used = set[str]()
+    # Each search is wider, and ends the tying if no fund outside it can have so few doubts. Another quantity
+    # counts as two.
+    searches = ((finder.list_exact, 0), (finder.list_of_quantity, 1), (finder.list_similar, 0))
     for report in group:
         allegement, received = report.allegement, finder.convert_time(report.received)
         times = received, ReportTime.parse(allegement.prepared or "") or ReportTime(received.day)
         is_excluded, ties = finder.business.excludes(allegement), list[AllegedFund]()
-        for list_funds in (finder.list_exact, finder.list_similar):
+        for list_funds, doubts_max in searches:
             funds = list[AllegedFund]()
             with skip_if_unreadable(connection):  # an archived trade awaits no match, and the item stays
                 funds = list_funds(allegement)
             used.update(one.reference for one in list_matches(funds)[:removed])
             ties = select_ties(funds, times, used, is_excluded=is_excluded)
-            if _is_certain(ties):
+            if _is_certain(ties, doubts_max):
                 break
         if ties and ties[0].state is FundState.MATCHED:
             used.add(ties[0].reference)
         yield ties
 
 
-def _is_certain(ties: Sequence[AllegedFund]) -> bool:
-    return any(one.is_named or not one.doubts for one in ties)
+def _is_certain(ties: Sequence[AllegedFund], doubts_max: int = 0) -> bool:
+    return any(one.is_named or one.doubts <= doubts_max for one in ties)
 
 
 def _needs_item(finder: AllegedFundFinder, report: AllegementReport, ties: Sequence[AllegedFund]) -> bool:
