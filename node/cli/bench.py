@@ -17,7 +17,7 @@ from node.trials.bench.options import BenchOptions
 MEMBERS = (1, 3)
 CLOSE_MESSAGES = 4_000
 BLOCK_FUNDS_MIN = 10
-TABLE_MESSAGES, TABLE_MESSAGES_MAX = 1_000, 10_000
+WIDTH_TRADES, WIDTH_TRADES_MAX = 10, 25  # the generator has few more distinct trades
 
 
 class BenchSubject(StrEnum):
@@ -25,14 +25,10 @@ class BenchSubject(StrEnum):
 
     NODE = "node"
     WHOLE = "whole"
+    WIDTH = "width"
     LEDGER = "ledger"
     MATCHING = "matching"
     DIAGNOSIS = "diagnosis"
-    FIX = "fix"
-    SWIFT = "swift"
-    FILES = "files"
-    API = "api"
-    PAGE = "page"
     PROCESSES = "processes"
     HISTORY = "history"
     SOAK = "soak"
@@ -52,7 +48,7 @@ Messages = Annotated[
         min=2,
         max=100_000,
         help="Messages per round, or for history per day, half of them from the broker. 500 by default. For "
-        "files: measure instead a table in a firm's own layout, with that many trades of ten rows.",
+        "width: the trades in each small input, 10 by default.",
     ),
 ]
 Pairs = Annotated[
@@ -65,14 +61,14 @@ Pairs = Annotated[
 ]
 Seed = Annotated[
     int | None,
-    typer.Option(help="For diagnosis and soak: the random seed for pairs and trades. 1 by default."),
+    typer.Option(help="For width, diagnosis and soak: the random seed for pairs and trades. 1 by default."),
 ]
 Runs = Annotated[
     int,
     typer.Option(
         min=1,
         max=100,
-        help="The number of rounds, except for matching, diagnosis and soak. The median is reported.",
+        help="The number of rounds, except for width, matching, diagnosis and soak. The median is reported.",
     ),
 ]
 Members = Annotated[
@@ -84,14 +80,6 @@ Directory = Annotated[
     typer.Option(
         metavar="DIRECTORY",
         help="The working folder, whose disk is measured. By default the temporary directory.",
-    ),
-]
-Schemas = Annotated[
-    Path | None,
-    typer.Option(
-        metavar="DIRECTORY",
-        help="For swift: the folder of iso20022.org schemas, such as setr.027.001.05.xsd. By default lxml "
-        "validates against an equivalent schema.",
     ),
 ]
 Minutes = Annotated[
@@ -112,8 +100,7 @@ Older = Annotated[
     typer.Option(
         min=0,
         max=10_000_000,
-        help="For page: stored trades of earlier days, 100,000 by default. For node: stored messages; the "
-        "node is compared with one whose store is empty.",
+        help="For node: stored messages; the node is compared with one whose store is empty.",
     ),
 ]
 Funds = Annotated[
@@ -129,7 +116,7 @@ Beside = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
-        help="For node, whole and files: another release to compare with, as a checkout or an environment.",
+        help="For node and whole: another release to compare with, as a checkout or an environment.",
     ),
 ]
 Processes = Annotated[
@@ -138,7 +125,7 @@ Processes = Annotated[
         min=1,
         max=64,
         help="The number of processes. For node: compared with a single-process node of this release or of "
-        "--beside. For processes: the maximum, 4 by default. For page: 1 by default.",
+        "--beside. For processes: the maximum, 4 by default.",
     ),
 ]
 Days = Annotated[
@@ -169,7 +156,6 @@ def bench(
     runs: Runs = 5,
     members: Members = None,
     directory: Directory = None,
-    schemas: Schemas = None,
     minutes: Minutes = None,
     trades: Trades = None,
     table: Table = None,
@@ -192,13 +178,10 @@ def bench(
     minutes and gigabytes). "diagnosis" reports how many planted conventions are found, and how many errors
     are mistaken for one (a few minutes).
 
-    "fix" compares parsing with QuickFIX (a few seconds). "swift" parses ISO 20022 and SWIFT MT messages, and
-    compares ISO 20022 with lxml. "files" parses CSV files of 10,000 to 1,000,000 rows by field rules
-    (15 minutes). With --messages or --beside, it reads a table in a firm's own layout, by default of 10,000
-    rows, and also counts function calls (a few minutes).
+    "width" times every way in and out: each format and link, the API's routes, pages, downloads, reports and
+    commands. Each gets a small and a ten times larger input, and shows its cost for a unit and its growth
+    (about ten minutes).
 
-    "api" measures one client, alone and while another keeps requesting statistics (a few minutes). "page"
-    measures a node with and without an open web page, then the page with many older trades stored.
     "processes" compares nodes with 1, 2, 3 and 4 processes (a few minutes). "history" ages a node through 100
     simulated business days, and compares its costs with those of day 10 (under 20 minutes).
 
@@ -207,39 +190,27 @@ def bench(
     first ten minutes with the last ten. Exit code 1: a figure grew, or an answer was missing or wrong.
     """
     asked: dict[str, Any] = {"messages": messages, "pairs": pairs, "seed": seed, "members": members}
-    asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades, "days": days}
+    asked |= {"directory": directory, "minutes": minutes, "trades": trades, "days": days}
     asked |= {"table": table, "older": older, "funds": funds, "beside": beside, "processes": processes}
     given = {name: value for name, value in asked.items() if value is not None}
     given |= {"messages": messages or CLOSE_MESSAGES} if close else {}
     name = _choose(subject, given, close=close)
-    given |= {"messages": messages or TABLE_MESSAGES} if name == "table" else {}
+    given |= {"messages": messages or WIDTH_TRADES} if name == "width" else {}
     _measure(name, BenchOptions(runs, quick, **given), as_json=as_json)
 
 
 _IN_TURNS: Final = {"beside", "older", "processes"}  # these compare two nodes
 _ACCEPTED_BY: Final = {
     "days": ("history",),
-    "messages": ("node", "processes", "history", "whole", "files"),
+    "messages": ("node", "processes", "history", "whole", "width"),
     "members": ("node", "ledger", "whole"),
-    "directory": (
-        "node",
-        "ledger",
-        "matching",
-        "files",
-        "api",
-        "page",
-        "processes",
-        "history",
-        "soak",
-        "whole",
-    ),
-    "older": ("node", "page"),
+    "directory": ("node", "ledger", "matching", "processes", "history", "soak", "whole", "width"),
+    "older": ("node",),
     "funds": ("node", "processes", "whole"),
-    "beside": ("node", "whole", "files"),
-    "processes": ("node", "page", "processes"),
+    "beside": ("node", "whole"),
+    "processes": ("node", "processes"),
     "pairs": ("diagnosis",),
-    "seed": ("diagnosis", "soak"),
-    "schemas": ("swift",),
+    "seed": ("diagnosis", "soak", "width"),
     "minutes": ("soak",),
     "trades": ("soak",),
     "table": ("soak",),
@@ -253,8 +224,6 @@ def _choose(subject: BenchSubject, given: Mapping[str, Any], *, close: bool) -> 
         _check(subject, given)
         if subject is BenchSubject.WHOLE and "funds" in given:
             return _choose_fund_by_fund(given)
-        if subject is BenchSubject.FILES and given.keys() & {"messages", "beside"}:
-            return "table"
         return "beside" if subject is BenchSubject.NODE and not _IN_TURNS.isdisjoint(given) else subject
     if subject is not BenchSubject.WHOLE:
         raise SettingsError(f"--close does not apply to {subject}, only to: whole")
@@ -280,10 +249,8 @@ def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
             raise SettingsError(
                 f"--{name} does not apply to {subject}, only to: {', '.join(_ACCEPTED_BY[name])}"
             )
-    if subject is BenchSubject.FILES and given.get("messages", 0) > TABLE_MESSAGES_MAX:
-        raise SettingsError(
-            f"--messages must be at most {TABLE_MESSAGES_MAX:,}, for the 100,000 rows of a table"
-        )
+    if subject is BenchSubject.WIDTH and given.get("messages", 0) > WIDTH_TRADES_MAX:
+        raise SettingsError(f"--messages must be at most {WIDTH_TRADES_MAX} for width")
     if subject is BenchSubject.PROCESSES and given.get("processes") == 1:
         raise SettingsError("--processes must be at least 2, to compare with a single process")
     if subject is BenchSubject.NODE and "members" in given and not _IN_TURNS.isdisjoint(given):

@@ -19,20 +19,15 @@ from canonical.contracts.state import Record
 from node.core.ledger.block import BLOCK_BYTES_MAX
 from node.core.store.store import Store, fetch_all, read_store
 from node.pipeline.publishing.publisher import Publisher
-from node.trials.bench.api import ApiBenchReport
 from node.trials.bench.comparison import ALL, BesideReport, ProcessesReport
 from node.trials.bench.diagnosis import FUNDS_TIMED, DiagnosisReport
 from node.trials.bench.end_to_end import BenchReport
-from node.trials.bench.files import FilesReport
-from node.trials.bench.large_table import LargeTableReport
 from node.trials.bench.ledger import LedgerReport
 from node.trials.bench.market import TradeGenerator
 from node.trials.bench.matching import MatchingReport
 from node.trials.bench.open_state import PARTS as MATCHING_PARTS
 from node.trials.bench.open_state import create_open_state
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.page import PageBenchReport
-from node.trials.bench.parsers import FixBenchReport, SwiftReport
 from node.trials.bench.pure import PARTS, SUMS
 from node.trials.bench.report import Report, print_report
 from node.trials.bench.runner import run_benchmark
@@ -187,55 +182,6 @@ def test_the_report_on_the_ledger_as_tables(ledger_report: LedgerReport):
     assert f"Load average: {ledger_report.load_average[0]:.1f} to" in text
 
 
-def test_the_report_on_reading_fix():
-    """The report shows each kind of message beside quickfix, also as data."""
-    report = FixBenchReport.model_validate(as_data("bench", "fix", "--quick"))
-    assert [row.message for row in report.messages] == ["AK", "J", "AS", "all three"]
-    assert all(
-        row.lowest_ratio <= row.to_plain_quickfix_ratio <= row.highest_ratio for row in report.messages
-    )
-    assert "all three" in shown(report)
-
-
-def test_the_report_on_reading_swift():
-    """The report shows ISO 20022 and SWIFT MT beside lxml, also as data."""
-    report = SwiftReport.model_validate(as_data("bench", "swift", "--quick"))
-    assert [(row.message, row.messages) for row in report.messages] == [("setr.027", 11), ("MT515", 10)]
-    assert all(row.lowest_ratio <= row.to_plain_lxml_ratio <= row.highest_ratio for row in report.messages)
-    assert "MT515" in shown(report)
-
-
-def test_the_report_on_large_files(monkeypatch: pytest.MonkeyPatch):
-    """The report shows how fast large files are read and in how much memory, also as data."""
-    monkeypatch.setenv("YAKUJO_TESTS_COLD", "1")  # a forked process has every module in its memory
-    report = FilesReport.model_validate(as_data("bench", "files", "--quick"))
-    assert [row.rows for row in report.files] == [10_000]
-    assert all(row.peak_memory_megabytes < 200 for row in report.files)
-    assert "10,000" in shown(report)
-
-
-def test_the_report_on_a_large_table(tmp_path: Path):
-    """Two releases read the same table in turns. With the same code, they make the same calls."""
-    options = ("--quick", "--beside", sys.prefix, "--directory", str(tmp_path))
-    report = LargeTableReport.model_validate(as_data("bench", "files", *options))
-    own, other = report.costs
-    assert (report.rows, own.release, other.release) == (200, "this release", sys.prefix)
-    assert own.calls_per_row > 100
-    assert own.calls_per_row == pytest.approx(other.calls_per_row, rel=0.01)
-    assert report.processor.median_ratio == pytest.approx(own.processor_seconds / other.processor_seconds)
-    assert "function calls for a row" in shown(report)
-
-
-def test_the_report_on_clients_of_the_api():
-    """The report shows how long a client's answers take beside another one, also as data."""
-    report = ApiBenchReport.model_validate(as_data("bench", "api", "--quick"))
-    assert without_unit(report) == set()
-    assert [row.path for row in report.paths] == ["/v1/answers", "/v1/trades/{name}"]
-    assert all(row.lowest_ratio <= row.beside_to_alone_ratio <= row.highest_ratio for row in report.paths)
-    assert report.slow_answers > 0
-    assert "/v1/trades/{name}" in shown(report)
-
-
 def test_a_soak_has_every_kind_of_client_and_keeps_what_it_has_found(tmp_path: Path):
     """All clients are answered as they must be, and each minute is a row of a file that outlives the soak."""
     table = tmp_path / "soak.csv"
@@ -362,9 +308,8 @@ def test_the_same_market_says_the_same():
     [
         (("--pairs", "10"), "--pairs does not apply to node, only to: diagnosis"),
         (("diagnosis", "--members", "3"), "--members does not apply to diagnosis, only to: node, ledger"),
-        (("files", "--minutes", "10"), "--minutes does not apply to files, only to: soak"),
-        (("files", "--messages", "10001"), "--messages must be at most 10,000"),
-        (("files", "--beside", "tests"), "tests has no .venv/bin/python"),
+        (("width", "--minutes", "10"), "--minutes does not apply to width, only to: soak"),
+        (("width", "--messages", "26"), "--messages must be at most 25"),
         (("ledger", "--processes", "2"), "--processes does not apply to ledger"),
         (("ledger", "--messages", "10"), "--messages does not apply to ledger"),
         (("matching", "--messages", "10"), "--messages does not apply to matching"),
@@ -407,17 +352,3 @@ def test_nodes_with_several_processes(tmp_path: Path):
         assert 0 < node.slowest_messages_per_second <= node.fastest_messages_per_second
         assert 0 < node.result_alone.median_milliseconds <= node.result_alone.p99_milliseconds
     assert "match worker 1" in shown(report)
-
-
-@pytest.mark.timeout(400)  # four processes start one after the other
-@pytest.mark.parametrize("processes", [1, 3])
-def test_the_page_beside_a_node(tmp_path: Path, processes: int):
-    """The report shows what the page costs the node, and how soon it shows what is new."""
-    asked = ("--directory", str(tmp_path), "--processes", str(processes))
-    report = PageBenchReport.model_validate(as_data("bench", "page", "--quick", *asked))
-    assert (report.trades_of_today, report.open_trades, report.older_trades) == (100, 4, 200)
-    assert report.processes == processes
-    assert report.processor_ratio > 0
-    assert report.page_share_percent > 0
-    assert 0 < report.change_seen_milliseconds <= report.slowest_change_seen_milliseconds
-    assert "processor time for a message" in shown(report)

@@ -1,19 +1,16 @@
-"""Benchmarks of a whole node, and of its ledger, matching, diagnosis, parsers, API and page.
+"""Benchmarks of a whole node, of each way in and out, and of its ledger, matching and diagnosis.
 
 `runner` is the entry point. Nothing is imported here, so that a measured process loads only what it measures.
 
 The frame:
     runner, options, rounds, report          list, configure, time and print the benchmarks
     scene, servers                           a trial network with its messages; local nats-servers
-    plain_lxml, plain_nats, plain_quickfix   baselines: the same work by the libraries alone
+    plain_nats, plain_quickfix               baselines: the same work by the libraries alone
 
 Single components:
-    parsers, pure                            parsing; the steps without I/O
-    files, large_table, one_file             a large file, by field rules or as a firm's own table
+    pure                                     the steps without I/O
     ledger, blocks                           the ledger, and one block's path through it
     matching, market, open_state             the matching, its random trades and its stored state
-    api                                      a client's latency while another requests statistics
-    page, open_page, browser                 the cost of an open page, with a simulated browser
 
 The diagnosis:
     diagnosis, diagnosis_verdict             measure and score it
@@ -26,11 +23,13 @@ One node:
     end_to_end, pipeline, steps              the benchmark, its node, and each step's CPU time
     comparison, one_node                     several nodes that alternate on the same messages
     history, history_probe, aged_node,       what a day costs on a node with a long history
-    store_filler
+    open_page, store_filler
 
 Real daemons:
     whole_path, whole_network                from the firms' FIX sessions to the custodians' files
     close, close_network                     the burst at the close
     fund_by_fund, fund_by_fund_network       a block whose funds are confirmed and affirmed singly
+    width, width_ways, width_network,        every way in and out, on a small and a large input
+    width_inputs
     soak, soak_samples                       memory, open files and latency under an hour's load
 """

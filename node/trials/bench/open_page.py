@@ -1,23 +1,15 @@
-"""The web page of a benchmarked node, in its own process as under a daemon, with a simulated browser.
-
-    async with open_page(settings, network) as page:
-        page.agreed                 today's agreed trades, as the page shows them
-        page.processor_seconds      the CPU time of the page's process
-
-The browser is a separate process (node.trials.bench.browser), whose time is not counted.
-"""
+"""The web page of a benchmarked node, in its own process as under a daemon."""
 
 import asyncio
 import pickle
 import subprocess
-import sys
 import time
 from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager, suppress
-from dataclasses import dataclass, field
+from contextlib import asynccontextmanager, closing, contextmanager, suppress
+from dataclasses import dataclass
+from http import HTTPStatus
 from http.client import HTTPConnection
 from pathlib import Path
-from threading import Thread
 
 import psutil
 
@@ -30,37 +22,23 @@ from node.core.store.archived_days import read_store
 from node.core.store.store import STORE_FILE
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
-from node.trials.bench.browser import HOST, SECONDS_MAX, fetch_page
 from node.trials.ports import claim_ports
 from node.workflow.users.sessions import PageSessions, Way
 
+HOST = "127.0.0.1"
+SECONDS_MAX = 120.0
 READER = "reader"
 MEGABYTE = 1_000_000
 
 
 @dataclass(slots=True)
 class BenchPage:
-    """A benchmarked page's server process, and what a simulated browser has seen of it.
-
-    opened_*: the time of the first view after a cold start. seen: (time, agreed trades) for each change.
-    """
+    """A benchmarked page's server process. opened_processor_seconds: of the first view after a cold start."""
 
     process: psutil.Process
     port: int
     cookies: str = ""
-    opened_seconds: float = 0.0
     opened_processor_seconds: float = 0.0
-    seen: list[tuple[float, int]] = field(default_factory=list)
-
-    @property
-    def agreed(self) -> int:
-        """The number of today's agreed trades that the page last showed."""
-        return self.seen[-1][1] if self.seen else 0
-
-    @property
-    def memory_megabytes(self) -> float:
-        """The unshared memory (USS) of the page's process."""
-        return float(self.process.memory_full_info().uss / MEGABYTE)
 
     @property
     def processor_seconds(self) -> float:
@@ -68,12 +46,14 @@ class BenchPage:
         times = self.process.cpu_times()
         return times.user + times.system
 
-    def ask(self, path: str) -> float:
-        """Request a path of the page, and return the seconds that it took."""
-        began = time.perf_counter()
+    def fetch(self, path: str) -> None:
+        """Request a path of the page. Raises ConnectionError if it answers with an error."""
         with _connected(self.port) as connection:
-            fetch_page(connection, path, self.cookies)
-        return time.perf_counter() - began
+            connection.request("GET", path, headers={"Cookie": self.cookies})
+            reply = connection.getresponse()
+            reply.read()
+        if reply.status >= HTTPStatus.BAD_REQUEST:
+            raise ConnectionError(f"the page answers {reply.status}")
 
 
 def with_page(settings: NodeSettings, network: Network, institution: str, folder: Path) -> NodeSettings:
@@ -87,7 +67,7 @@ def with_page(settings: NodeSettings, network: Network, institution: str, folder
 
 
 def add_reader(folder: Path, institution: str) -> None:
-    """Add the user as whom the simulated browser signs in to a node folder."""
+    """Add the user as whom a benchmark signs in to a node folder."""
     (folder / "people").mkdir(mode=0o700)
     write_toml_data(folder / "people" / f"{READER}.toml", {"full_name": "Reader", "institution": institution})
 
@@ -106,19 +86,17 @@ def fill_index(settings: NodeSettings, network: Network) -> float:
 
 @asynccontextmanager
 async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[BenchPage]:
-    """Serve the web page within the context, with a simulated browser following it."""
+    """Serve the web page within the context, and time its first view."""
     assert settings.page is not None
     port = settings.page.port
-    async with AsyncExitStack() as stack:
-        process = stack.enter_context(_served(settings, network))
+    with _served(settings, network) as process:
         page = BenchPage(psutil.Process(process.pid), port)
         await asyncio.to_thread(_wait_for, port, process)
         cookie = PageSessions(settings.data_folder).begin(READER, Way.ADDRESS)
         page.cookies = f"yakujo-{port}={cookie}; language=en"
         before = page.processor_seconds
-        page.opened_seconds = await asyncio.to_thread(page.ask, "/")
+        await asyncio.to_thread(page.fetch, "/")
         page.opened_processor_seconds = page.processor_seconds - before
-        stack.enter_context(_followed(page))
         yield page
 
 
@@ -156,31 +134,3 @@ def _wait_for(port: int, process: subprocess.Popen[bytes]) -> None:
 
 def _connected(port: int) -> closing[HTTPConnection]:
     return closing(HTTPConnection(HOST, port, timeout=SECONDS_MAX))
-
-
-@contextmanager
-def _followed(page: BenchPage) -> Iterator[None]:
-    """Run the simulated browser, and record what it sees."""
-    with subprocess.Popen(
-        [sys.executable, "-I", str(Path(__file__).with_name("browser.py")), str(page.port)],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-    ) as process:
-        assert process.stdin is not None
-        process.stdin.write(f"{page.cookies}\n")
-        process.stdin.flush()
-        thread = Thread(target=_note, args=(process, page.seen))
-        thread.start()
-        try:
-            yield
-        finally:
-            process.kill()
-            thread.join()
-
-
-def _note(process: subprocess.Popen[str], seen: list[tuple[float, int]]) -> None:
-    assert process.stdout is not None
-    for line in process.stdout:
-        at, agreed = line.split()
-        seen.append((float(at), int(agreed)))

@@ -22,7 +22,6 @@ class BenchOptions:
     days: int = 100
     pairs: int = 10_000
     seed: int = 1
-    schemas: Path | None = None
     minutes: float = 60.0
     trades: float = 0.5
     table: Path = Path("yakujo-soak.csv")

@@ -1,7 +1,6 @@
 """The plain quickfix baseline: parsing and validating the same messages, and reading the same fields."""
 
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Sequence
 from typing import Any
 
 import quickfix  # type: ignore[import-untyped]  # it has no annotations
@@ -38,11 +37,6 @@ def quickfix_seconds(arrivals: Sequence[Arrival]) -> float:
             _read(text, dictionary)
 
     return time_per_item(work, len(texts))
-
-
-def quickfix_reader(raw: bytes) -> Callable[[], object]:
-    """Return a function that parses and reads one message with plain quickfix, for repeated timing."""
-    return partial(_read, raw.decode(), quickfix.DataDictionary(str(get_installed_path())))
 
 
 def _read(text: str, dictionary: Any) -> list[str]:

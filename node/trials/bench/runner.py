@@ -9,7 +9,6 @@ from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
 from node.core.base.garbage_collection import rare_collections
-from node.trials.bench.api import ApiBenchReport, measure_api
 from node.trials.bench.close import CloseReport, measure_close
 from node.trials.bench.comparison import (
     PROCESSES,
@@ -20,18 +19,15 @@ from node.trials.bench.comparison import (
 )
 from node.trials.bench.diagnosis import DiagnosisReport, measure_diagnosis
 from node.trials.bench.end_to_end import BenchReport, measure_node
-from node.trials.bench.files import FilesReport, measure_files
 from node.trials.bench.fund_by_fund import FundByFundReport, measure_fund_by_fund
 from node.trials.bench.history import HistoryReport, measure_history
-from node.trials.bench.large_table import LargeTableReport, measure_large_table
 from node.trials.bench.ledger import LedgerReport, measure_ledger
 from node.trials.bench.matching import MatchingReport, measure_matching
 from node.trials.bench.options import BenchOptions
-from node.trials.bench.page import OLDER, PageBenchReport, measure_page
-from node.trials.bench.parsers import FixBenchReport, SwiftReport, measure_fix, measure_swift
 from node.trials.bench.report import Figures
 from node.trials.bench.soak import SoakReport, measure_soak
 from node.trials.bench.whole_path import WholePathReport, measure_whole_path
+from node.trials.bench.width import WidthReport, measure_width
 from node.trials.progress import RunProgress
 
 AnyReport = (
@@ -40,18 +36,13 @@ AnyReport = (
     | LedgerReport
     | MatchingReport
     | DiagnosisReport
-    | FixBenchReport
-    | SwiftReport
-    | FilesReport
-    | LargeTableReport
-    | ApiBenchReport
-    | PageBenchReport
     | ProcessesReport
     | HistoryReport
     | SoakReport
     | WholePathReport
     | CloseReport
     | FundByFundReport
+    | WidthReport
 )
 
 
@@ -114,18 +105,7 @@ BENCHMARKS: Final = {
     "ledger": Benchmark(measure_ledger, LedgerReport, lambda o: 10 + 5 * o.runs),
     "matching": Benchmark(measure_matching, MatchingReport, lambda _: 240),
     "diagnosis": Benchmark(measure_diagnosis, DiagnosisReport, lambda o: o.pairs / 50),
-    "fix": Benchmark(measure_fix, FixBenchReport, lambda o: o.runs),
-    "swift": Benchmark(measure_swift, SwiftReport, lambda o: o.runs),
-    "files": Benchmark(measure_files, FilesReport, lambda o: 180 * o.runs),
-    "table": Benchmark(
-        measure_large_table,
-        LargeTableReport,
-        lambda o: (30 + o.runs * (3 + o.messages / 120)) * (3 if o.beside else 1),
-    ),
-    "api": Benchmark(measure_api, ApiBenchReport, lambda o: 15 + 20 * o.runs),
-    "page": Benchmark(
-        measure_page, PageBenchReport, lambda o: 40 * (o.runs + 1) + (o.older or OLDER) / 1_500
-    ),
+    "width": Benchmark(measure_width, WidthReport, lambda o: 120 + 40 * o.messages),
     "processes": Benchmark(
         measure_processes,
         ProcessesReport,

@@ -5,13 +5,12 @@ SQLite makes the copies. A recipe names the rows to copy and the columns that di
 
 import sqlite3
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from canonical.result import result_id
 from node.core.store.connections import connect
 from node.core.store.slice_counts import forget_copies
 from node.core.store.statements import declare
@@ -25,13 +24,14 @@ TRADES_PER_DAY: Final = 10_000
 Recipe = Mapping[str, tuple[str, Mapping[str, str]]]
 """By table: the condition for a trade's rows, and the SQL of the changed columns ({0}: the old value)."""
 
-_TRADES: Final = """
-    SELECT DISTINCT trade, json_extract(value, '$.other'),
-        substr(json_extract(value, '$.statements[0].source.reference'), -8), status = 'MAGR'
-    FROM outcome JOIN state ON key = 'half/' || trade WHERE status IN ('MAGR', 'MISM') ORDER BY outcome.rowid
+_FIRST_TRADE: Final = """
+    SELECT trade, json_extract(value, '$.other'),
+        substr(json_extract(value, '$.statements[0].source.reference'), -8)
+    FROM outcome JOIN state ON key = 'half/' || trade
+    WHERE status IN ('MAGR', 'MISM') ORDER BY outcome.rowid LIMIT 1
 """
 _NUMBERS: Final = """
-    WITH RECURSIVE copy (n) AS (SELECT :first UNION ALL SELECT n + :stride FROM copy WHERE n < :last)
+    WITH RECURSIVE copy (n) AS (SELECT :first UNION ALL SELECT n + 1 FROM copy WHERE n < :last)
 """
 _KEYS_OF_LIFE: Final = {
     "raw": "id origin",
@@ -58,7 +58,6 @@ class _Original(NamedTuple):
     half: str
     other: str
     number: str
-    is_agreed: bool
 
 
 async def copy_messages(store: Store, messages: int) -> None:
@@ -66,22 +65,16 @@ async def copy_messages(store: Store, messages: int) -> None:
 
     Positions are negative, since the ledger does not hold them. Texts are unchanged: nothing reads them.
     """
-    originals = await store.write(_load_originals)
-    await _copy(store, _message_recipe(messages // 2), originals[:1], range(messages // 2))
+    copies = messages // 2
+    inserts = await store.write(partial(_build_inserts, _message_recipe(copies)))
 
+    def insert(first: int, connection: sqlite3.Connection) -> None:
+        span = {"first": first, "last": min(copies, first + COPIES_AT_ONCE) - 1}
+        for statement, values in inserts:
+            connection.execute(statement, values | span)
 
-async def copy_trades(store: Store, older: int, today: int) -> None:
-    """Add `today` trades with their originals' day and status, and `older` agreed trades of earlier days.
-
-    Only state and results are copied, as messages would fill the disk. Copies keep their original's position.
-    """
-    originals = await store.write(_load_originals)
-    await _copy(store, _trade_recipe(f"'{DAY}'", f"'{SETTLEMENT_DAY}'"), originals, range(today))
-    traded = f"date('{DAY}', (-1 - (n - {today}) / {TRADES_PER_DAY}) || ' days')"
-    agreed = [one for one in originals if one.is_agreed]
-    await _copy(
-        store, _trade_recipe(traded, f"date({traded}, '2 days')"), agreed, range(today, today + older)
-    )
+    for first in range(0, copies, COPIES_AT_ONCE):
+        await store.write(partial(insert, first))
 
 
 def copy_settled_trade(store: Path, copies: int) -> None:
@@ -105,17 +98,12 @@ def copy_settled_trade(store: Path, copies: int) -> None:
             insert = f"""{_NUMBERS} INSERT INTO {table} ({", ".join(values)})
                 SELECT {", ".join(values.values())} FROM copy CROSS JOIN original"""  # noqa: S608 - the same
             for first in range(1, copies + 1, _LIVES_AT_ONCE):
-                span = {"first": first, "last": min(copies, first + _LIVES_AT_ONCE - 1), "stride": 1}
+                span = {"first": first, "last": min(copies, first + _LIVES_AT_ONCE - 1)}
                 with WriteLock(store.parent):
                     connection.execute(declare(insert, table), span)
                     forget_copies(connection)
                 time.sleep(_PAUSE_SECONDS)
             connection.execute("DROP TABLE original")
-
-
-def _load_originals(connection: sqlite3.Connection) -> list[_Original]:
-    connection.create_function("result_id", 3, result_id, deterministic=True)
-    return [_Original(*row) for row in fetch_all(connection, declare(_TRADES, "outcome state"))]
 
 
 def _message_recipe(copies: int) -> Recipe:
@@ -145,19 +133,6 @@ def _message_recipe(copies: int) -> Recipe:
     }
 
 
-def _trade_recipe(traded: str, settled: str) -> Recipe:
-    name, trade = _rename("2 * n", traded, settled), "printf('%016x', 2 * n)"
-    id_ = f"result_id(json_extract(:_outcome, '$.contract'), :_position, {trade})"
-    state = "substr(key, 1, 21) IN ('half/' || :half, 'half/' || :other)"
-    return {
-        "state": (f"{state} OR class = 'Messages' AND instr(key, :number)", {"key": name, "value": name}),
-        "outcome": (
-            "trade = :half",
-            {"id": id_, "trade": trade, "outcome": f"replace({name}, :_id, {id_})", "agreed": "NULL"},
-        ),
-    }
-
-
 def _rename(id_: str, traded: str, settled: str) -> str:
     """Return SQL that gives a text a copy's number, dates and lastly ids, which may look like numbers."""
     changes = {
@@ -170,24 +145,9 @@ def _rename(id_: str, traded: str, settled: str) -> str:
     return "replace(" * len(changes) + "{0}" + "".join(f", {old}, {new})" for old, new in changes.items())
 
 
-async def _copy(store: Store, recipe: Recipe, originals: Sequence[_Original], numbers: range) -> None:
-    """Make a copy for each number, of the originals in rotation."""
-    inserts = [await store.write(partial(_build_inserts, recipe, one)) for one in originals]
-
-    def insert(batch: range, connection: sqlite3.Connection) -> None:
-        for first in batch[: len(originals)]:
-            own = range(first, batch.stop, len(originals))
-            for statement, values in inserts[numbers.index(first) % len(originals)]:
-                connection.execute(statement, values | {"first": first, "last": own[-1], "stride": own.step})
-
-    for start in range(0, len(numbers), COPIES_AT_ONCE):
-        await store.write(partial(insert, numbers[start : start + COPIES_AT_ONCE]))
-
-
-def _build_inserts(
-    recipe: Recipe, original: _Original, connection: sqlite3.Connection
-) -> list[tuple[str, dict[str, Any]]]:
-    """Return a statement and its parameters for each row of a trade; :_x is the original's column x."""
+def _build_inserts(recipe: Recipe, connection: sqlite3.Connection) -> list[tuple[str, dict[str, Any]]]:
+    """Return a statement and its parameters for each row of the first trade; :_x is its column x."""
+    original = _Original(*fetch_all(connection, declare(_FIRST_TRADE, "outcome state"))[0])
     inserts: list[tuple[str, dict[str, Any]]] = []
     for table, (condition, changed) in recipe.items():
         select = f"SELECT * FROM {table} WHERE {condition}"  # noqa: S608 - this module's constants

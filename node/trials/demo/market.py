@@ -19,6 +19,8 @@ _EXTENSIONS: Final = {
     "swift_mt": "fin",
     "fixed_width": "txt",
     "canonical": "json",
+    "json": "json",
+    "xml": "xml",
 }
 
 

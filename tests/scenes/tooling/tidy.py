@@ -128,7 +128,6 @@ OWNERS = {
         "adapters/alliance/*",
         "adapters/formats/iso20022/*",
         "adapters/formats/xml/*",
-        "node/trials/bench/plain_lxml.py",  # for comparison
         "node/trials/demo/colleagues.py",  # fills in the page's forms
     ),
     "signxml": ("adapters/formats/iso20022/signature.py", "adapters/alliance/xml_signature.py"),
@@ -138,6 +137,7 @@ OWNERS = {
         "adapters/formats/delimited/workbook_numbers.py",
         "node/workflow/uploads/template.py",
         "node/web/page/workbook.py",  # writes the exports
+        "node/trials/bench/width_inputs.py",  # writes an upload
     ),
     "pkcs11": ("node/core/keys/pkcs11.py",),
     "typer": ("node/cli/*",),
