@@ -148,7 +148,7 @@ class TradeShown(OutputModel):
     guest_side: tuple[GuestSource, ...] | None = None
 
 
-class TradeFigures(NamedTuple):
+class FundDetails(NamedTuple):
     """A trade's status, its broker's LEI, and those fields of TradeShown that have its figures."""
 
     status: TradeStatus

@@ -27,8 +27,8 @@ from node.reporting.inspection.trades import build_trade_row, find_trade_ids
 from node.web.api.third_party_trades import build_third_party_trade, find_candidate_trades, is_known_reference
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.trade_models import (
+    FundDetails,
     ListedTrade,
-    TradeFigures,
     TradeListQuery,
     TradePage,
     TradeShown,
@@ -147,7 +147,7 @@ def load_trade_details(
     )
 
 
-def load_trade_figures(view: StoreReader, rights: AccessRights, reference: str) -> TradeFigures | None:
+def load_fund_details(view: StoreReader, rights: AccessRights, reference: str) -> FundDetails | None:
     """Load the part of a trade's details that an export by fund needs."""
     if rights.copy_scope is None:
         for stored in _find_own_trades(view, rights, reference)[:1]:
@@ -156,7 +156,7 @@ def load_trade_figures(view: StoreReader, rights: AccessRights, reference: str) 
     if (shown := load_trade_details(view, rights, reference)) is None:
         return None
     said = shown.broker_said, shown.investor_said
-    return TradeFigures(shown.trade.status, shown.trade.broker_lei, *said, shown.funds, shown.agreed)
+    return FundDetails(shown.trade.status, shown.trade.broker_lei, *said, shown.funds, shown.agreed)
 
 
 def _find_own_trades(view: StoreReader, rights: AccessRights, reference: str) -> list[TradeView]:
@@ -168,7 +168,7 @@ def _find_own_trades(view: StoreReader, rights: AccessRights, reference: str) ->
 
 def _read_figures(
     view: StoreReader, rights: AccessRights, stored: TradeView, state: ReleasedState
-) -> TradeFigures:
+) -> FundDetails:
     connection, trade = view.connection, stored.summary
     reader = Role.BROKER if rights.institution == trade.broker else Role.INVESTOR
     broker_said, investor_said = (
@@ -177,7 +177,7 @@ def _read_figures(
     )
     funds = list_fund_states(state, find_uti_scope(connection, view.network.id.hex(), state.last))
     agreed = build_agreement(find_agreed(connection, trade.id))
-    return TradeFigures(trade.status, trade.broker, broker_said, investor_said, funds, agreed)
+    return FundDetails(trade.status, trade.broker, broker_said, investor_said, funds, agreed)
 
 
 def _third_party_trade_by_reference(

@@ -81,18 +81,16 @@ class WorkQueueReader:
 
         with_waiting: `waiting` also has the trades that have not been agreed, which can be many.
         """
-        institution = self._institution
-        rejected = track_rejections(view, index, institution, self._facts.rejections, seconds_max)
+        institution, facts = self._institution, self._facts
+        rejected = track_rejections(view, index, institution, facts.rejections, seconds_max)
         with index.with_pending(view, seconds_max) as progress:
             listed, failing = index.list_open(institution), index.list_all_failing(institution)
             halves = index.list_open_halves(institution)
         if listed != self._listed:  # the reader of facts recognises an unchanged list by its identity
             self._listed = listed
         builder = QueueItemBuilder(view, institution, at)
-        trades = self._facts.of(view, institution, self._listed, at)
-        breaks = list_break_items(
-            builder, self._listed, trades, self._facts.causes, rejected, with_waiting=with_waiting
-        )
+        trades = facts.of(view, institution, self._listed, at)
+        breaks = list_break_items(builder, listed, trades, facts.causes, rejected, with_waiting=with_waiting)
         reading = QueueReading(
             builder=builder,
             index=index,

@@ -12,8 +12,8 @@ from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.api.trade_models import TradeFigures
-from node.web.api.trades import load_trade_figures
+from node.web.api.trade_models import FundDetails
+from node.web.api.trades import load_fund_details
 from node.web.page.fund_figures import field_label, split_fees
 from node.web.page.fund_pairs import FundPair, FundSide, list_stepped_out, pair_funds
 from node.web.page.renderer import Translator, in_language
@@ -55,13 +55,13 @@ def build_fund_rows(
     for line in lines:
         origin = describe_guest_side(store, rights, line.id, say.language)
         rows += (
-            [*row, origin] for row in _rows(load_trade_figures(store, rights, line.id), rights, line, say)
+            [*row, origin] for row in _rows(load_fund_details(store, rights, line.id), rights, line, say)
         )
     return rows
 
 
 def _rows(
-    shown: TradeFigures | None, rights: AccessRights, line: TradeLine, say: Translator
+    shown: FundDetails | None, rights: AccessRights, line: TradeLine, say: Translator
 ) -> Iterator[list[Cell]]:
     pairs = [FundPair("", None, FundSide({}), FundSide({}))]
     if shown is not None:

@@ -9,7 +9,7 @@ from canonical.contracts.facade import account_key, figures_of
 from canonical.message import Kind, Role
 from canonical.trade import Terms
 from node.pipeline.trade_view.statements import SaidOfTrade
-from node.web.api.trade_models import FundShown, TradeFigures, TradeShown
+from node.web.api.trade_models import FundDetails, FundShown, TradeShown
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +36,7 @@ class FundPair:
 _NOTHING = FundSide({})
 
 
-def pair_funds(shown: TradeFigures, reader: Role) -> list[FundPair]:
+def pair_funds(shown: FundDetails, reader: Role) -> list[FundPair]:
     """List every line of either side exactly once; a trade without funds gives its two blocks."""
     both = (shown.broker_said, shown.investor_said)
     yours, theirs = both if reader is Role.BROKER else both[::-1]
@@ -57,7 +57,7 @@ def pair_funds(shown: TradeFigures, reader: Role) -> list[FundPair]:
     return found
 
 
-def list_agreed_values(shown: TradeShown | TradeFigures) -> dict[str, list[dict[str, str]]]:
+def list_agreed_values(shown: TradeShown | FundDetails) -> dict[str, list[dict[str, str]]]:
     """Return the agreed parts by `account_key`, as texts like those of a side's lines."""
     return {
         account_key(fund.account): [
@@ -70,7 +70,7 @@ def list_agreed_values(shown: TradeShown | TradeFigures) -> dict[str, list[dict[
     }
 
 
-def list_stepped_out(shown: TradeShown | TradeFigures | None) -> set[str]:
+def list_stepped_out(shown: TradeShown | FundDetails | None) -> set[str]:
     """Return the `account_key` of each fund of an agreed trade that another broker settles as a whole."""
     if shown is None or shown.agreed is None:
         return set()
