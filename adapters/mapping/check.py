@@ -8,7 +8,15 @@ from typing import Annotated, Any, Union, get_args, get_origin
 from adapters.mapping.custodian import MappedCustodianAnswer
 from adapters.mapping.diagnostics import MappingDiagnostic, closest_match
 from adapters.mapping.paths import Path, parse_path
-from adapters.mapping.rules import ConstantRule, FieldRule, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.rules import (
+    DIFFERENCES,
+    ECHO,
+    ConstantRule,
+    FieldRule,
+    GroupRule,
+    MappingFile,
+    RuleLevel,
+)
 from adapters.mapping.signs import SIGNED
 from canonical.answer import Answer
 from canonical.base import Canonical
@@ -18,8 +26,6 @@ from canonical.result import Difference
 from canonical.rules.clause import Clause
 from canonical.settlement.instruction import SettlementInstruction
 
-ECHO = "@echo"
-DIFFERENCES = "@differences"  # passed with a confirmation: its known differences
 STATUS, FINALITY = "status", "finality"  # of an answer: its status, and whether that is final
 
 

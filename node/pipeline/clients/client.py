@@ -15,7 +15,6 @@ from adapters.clock import current_time
 from adapters.corrected_cells import correct_message
 from adapters.errors import YakujoError
 from adapters.format import Format, NativeMessage, merge_files
-from adapters.mapping.check import DIFFERENCES
 from adapters.mapping.file import MappingError, MappingFile, load_mapping
 from adapters.mapping.mapping import (
     BROKER,
@@ -35,6 +34,7 @@ from adapters.mapping.paths import get_first
 from adapters.mapping.price_units import NO_PRICE_TYPE, PERCENT, writes_percent
 from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
+from adapters.mapping.rules import DIFFERENCES
 from adapters.mapping.unread_content import UnreadContentGuard
 from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section

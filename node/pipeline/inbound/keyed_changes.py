@@ -42,11 +42,10 @@ from node.pipeline.tables.keyed_rows import CITING_ROW, KEYED_ROWS, STATED_KEYS,
 from node.pipeline.tables.link_file import build_finding_problem
 from node.pipeline.tables.outdated_versions import is_outdated_row
 from node.pipeline.tables.row_history import RowHistory
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 from node.pipeline.tables.verdicts import Mark
 from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.upload_defaults import generate_reference

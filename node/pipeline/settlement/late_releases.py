@@ -50,14 +50,10 @@ from node.pipeline.settlement.final_results import last_final_result
 from node.pipeline.settlement.holds import OVERDUE_IN_QUEUE
 from node.pipeline.settlement.position_check import read_agreed_orders
 from node.pipeline.settlement.records import WAS_SENT, InstructionRecord, load_instructions, was_sent
-from node.pipeline.settlement.ssi_enrichment import (
-    choose_ssi,
-    find_market_day,
-    is_with_guest,
-    may_be_settled_manually,
-)
+from node.pipeline.settlement.ssi_enrichment import choose_ssi, is_with_guest, may_be_settled_manually
 from node.pipeline.settlement.withdrawals import has_withdrawals
 from node.pipeline.ssis.ssi import find_former_ssis, find_ssis
+from node.pipeline.terms.market_dates import find_market_day
 from node.pipeline.trade_notes.clearance import (
     Clearance,
     list_answers,

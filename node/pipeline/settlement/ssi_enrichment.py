@@ -9,7 +9,6 @@ may have settled it manually. The same holds for a held instruction once its day
 import sqlite3
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date
 from itertools import chain
 
 from canonical.chain_comparison import flatten_side
@@ -33,12 +32,11 @@ from canonical.settlement.places import assign_places, keep_places
 from canonical.settlement.standing_details import StandingDetail, Traded, is_same_place
 from canonical.trade import SettlementSide
 from node.consortium.network.network_file import Network
-from node.consortium.network_state.ledger_time import from_microseconds
-from node.consortium.network_state.market_rules import clock_for_security
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.ssis.ssi import find_ssis, list_ssi_changes
 from node.pipeline.ssis.ssi_market import choose_by_terms
+from node.pipeline.terms.market_dates import find_market_day
 from node.pipeline.trade_notes.clearance import list_answers, read_disclosures
 
 _DAYS = """
@@ -452,10 +450,3 @@ def may_be_settled_manually(connection: sqlite3.Connection, last: Instructed, ne
     times = fetch_all(connection, declare(_DAYS, "instruction", text=1), last.instruction.reference)
     days = [[find_market_day(network, last.instruction, time) for time in row] for row in times]
     return any(today > max(since, last.instruction.terms.settlement_date) for today, since in days)
-
-
-def find_market_day(network: Network, instruction: SettlementInstruction, microseconds: int) -> date:
-    """Return the day of a ledger time in an instruction's market. Midnight in Tokyo ends none in New York."""
-    terms = instruction.terms
-    clock = clock_for_security(network, terms.instrument.isin, terms.trade_date, terms.market_country)
-    return clock.at(from_microseconds(microseconds)).date()

@@ -43,7 +43,7 @@ from node.pipeline.settlement.records import (
     load_instructions,
     load_responses,
 )
-from node.pipeline.settlement.ssi_enrichment import find_market_day
+from node.pipeline.terms.market_dates import find_market_day
 from node.pipeline.trade_notes.user_action import UserAction
 
 _USED: Final = "withdrawals used"  # a setting

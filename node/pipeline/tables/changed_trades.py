@@ -12,9 +12,9 @@ from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.link_file import MAY_REVERSE, LinkFile
 from node.pipeline.tables.meanings import ALLOCATION_ID, PRICE, QUANTITY
 from node.pipeline.tables.row_versions import read_version
-from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.rows import Row
 from node.pipeline.tables.short_rows import is_zero
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 
 CHANGED_TRADES: Final = "@changed"
 """The echo key of rejected rows' stances."""

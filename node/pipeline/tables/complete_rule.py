@@ -11,8 +11,7 @@ from node.pipeline.tables.action_codes import is_plain_action
 from node.pipeline.tables.amounts import is_vague_tax
 from node.pipeline.tables.contract import ANY_VALUE_IS_NEW, ASK_FOR_FIELD, RowKey
 from node.pipeline.tables.meanings import FIELDS, IGNORED, TAX
-from node.pipeline.tables.rows import NEW
-from node.pipeline.tables.unread import AMEND, CANCEL, UNREAD_MEANINGS
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW, UNREAD_MEANINGS
 
 
 def complete_rule(rule: TableRule, headings: Sequence[str]) -> TableRule:

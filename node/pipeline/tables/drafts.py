@@ -54,9 +54,9 @@ from node.pipeline.tables.questions import Question, Scope, options_of
 from node.pipeline.tables.rates import apply_rates
 from node.pipeline.tables.row_days import assign_days
 from node.pipeline.tables.row_keys import group_rows
-from node.pipeline.tables.rows import NEW, Row, describe_place
+from node.pipeline.tables.rows import Row, describe_place
 from node.pipeline.tables.units import OF_BLOCK
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 from node.pipeline.terms.defaults import DefaultsFiller
 from node.pipeline.terms.mapped_figures import get_amount, mark_derived
 from node.pipeline.terms.security_kind import mark_units

@@ -16,11 +16,10 @@ from node.pipeline.history.references import State, resolve_sent
 from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import SIBLINGS_MAX, RowIdentity
 from node.pipeline.tables.outdated_versions import is_outdated_cancellation, is_outdated_trade, was_skipped
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrade, SentTrades
 from node.pipeline.tables.summary import UploadedTrade
 from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
 

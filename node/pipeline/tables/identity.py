@@ -23,9 +23,8 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import ACCOUNT, ALLOCATION_ID, ORDER, REFERENCE
 from node.pipeline.tables.questions import Question, options_of
 from node.pipeline.tables.row_versions import read_version
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL, iter_unread_cells
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW, iter_unread_cells
 
 IDENTITY: Final = "@identity"
 """The echo key of a RowIdentity."""

@@ -19,8 +19,9 @@ from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import ALLOCATION_ID, BLOCK_QUANTITY, REMARKS
 from node.pipeline.tables.row_keys import OWN_KEY, take_cited_key
 from node.pipeline.tables.row_versions import read_version
-from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.rows import Row
 from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.unread import NEW
 from node.pipeline.tables.verdicts import Mark
 
 KEYED_ROWS: Final = "@keyed/rows"

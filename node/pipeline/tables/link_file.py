@@ -41,10 +41,9 @@ from node.pipeline.tables.meanings import (
 )
 from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.reader import TableTrades, read_trades
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sheets import SHEET_COLUMN, locate_line
 from node.pipeline.tables.standing_answers import OF_ONE_FILE, StandingAnswers, locate_column
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 from node.pipeline.terms.code_lookup import try_validate
 
 _NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, PRICE, ACCOUNT, QUANTITY)

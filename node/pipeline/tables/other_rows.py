@@ -12,9 +12,10 @@ from adapters.formats.delimited.cell_values import is_blank, is_date
 from node.pipeline.tables.column_guess import ACTION, EARLIER
 from node.pipeline.tables.layout import Layout
 from node.pipeline.tables.meanings import ALLOCATION_ID, ORDER, PRICE, QUANTITY, REFERENCE, SIDE, is_quantity
-from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.rows import Row
 from node.pipeline.tables.short_rows import is_zero
 from node.pipeline.tables.unread import (
+    NEW,
     iter_unread_cells,
     list_kind_columns,
     may_mark_change,

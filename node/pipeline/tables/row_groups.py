@@ -31,9 +31,9 @@ from node.pipeline.tables.meanings import (
     REMARKS,
 )
 from node.pipeline.tables.questions import Question, options_of
-from node.pipeline.tables.rows import NEW, Row
+from node.pipeline.tables.rows import Row
 from node.pipeline.tables.units import PER_TRADE
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 
 _IDENTIFYING: Final = tuple(one for one in OF_TRADE if one not in (BLOCK_QUANTITY, ACTION))
 _SHARED: Final = (*OF_TRADE, meanings.SETTLEMENT_CURRENCY, meanings.EXCHANGE_RATE)

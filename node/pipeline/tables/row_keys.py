@@ -24,8 +24,8 @@ from node.pipeline.tables.meanings import (
     VERSION,
 )
 from node.pipeline.tables.row_groups import Version, get_terms, iter_versions
-from node.pipeline.tables.rows import NEW, Row
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.rows import Row
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 
 OWN_KEY: Final = "own_key"
 """In a row's values: its own allocation ID, once it has taken that of the row which it cites."""

@@ -101,6 +101,7 @@ from node.pipeline.tables.unread import (
     CANCEL,
     CANCELLED_SIDES,
     CODE_OPTIONS,
+    NEW,
     SKIP,
     check_unread_cells,
     is_restated,
@@ -109,7 +110,6 @@ from node.pipeline.tables.unread import (
 from node.pipeline.terms.market_dates import find_market_date, is_us_night
 from node.pipeline.terms.security_lookup import note_listing
 
-NEW: Final = "new"
 _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
 _FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
 _CAUSES: Final = {

@@ -63,7 +63,7 @@ from node.pipeline.tables.meanings import (
 )
 from node.pipeline.tables.questions import Option, Question, Scope, options_of
 
-SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
+SEND, SKIP, NEW, AMEND, CANCEL = "send", "skip", "new", "amend", "cancel"
 ANY_VALUE: Final = "(any)"
 LEAVE_OUT: Final = Option("leave_out", "answer_status_skip")
 """The answer for a side or action code whose rows are no trades."""
@@ -75,7 +75,7 @@ CODE_OPTIONS: Final = {
         *options_of("minus", SKIP),
         LEAVE_OUT,
     ),
-    "action_code": (*options_of("action", "new", AMEND, CANCEL), LEAVE_OUT),
+    "action_code": (*options_of("action", NEW, AMEND, CANCEL), LEAVE_OUT),
 }
 _GENERATED_ID: Final = re.compile(
     r"(?i)\b(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?=[a-z]*\d+[a-z]+\d)[0-9a-z]{16,})\b"

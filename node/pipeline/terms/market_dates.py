@@ -25,6 +25,10 @@ from canonical.calendar import calendar_named
 from canonical.market import Market
 from canonical.problems import Problem, Rule
 from canonical.security import YEARS
+from canonical.settlement.instruction import SettlementInstruction
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.network_state.market_rules import clock_for_security
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.security_lookup import get_currency
 from node.pipeline.terms.trade_rules import is_international, is_japanese_trade, list_countries, list_markets
@@ -159,3 +163,10 @@ def find_timestamps(mapping: MappingFile, native: Tree) -> Iterator[tuple[str, d
                 continue
             if moment.tzinfo is not None and moment.year in YEARS:
                 yield rule.to[0].removeprefix("terms/"), moment
+
+
+def find_market_day(network: Network, instruction: SettlementInstruction, microseconds: int) -> date:
+    """Return the day of a ledger time in an instruction's market. Midnight in Tokyo ends none in New York."""
+    terms = instruction.terms
+    clock = clock_for_security(network, terms.instrument.isin, terms.trade_date, terms.market_country)
+    return clock.at(from_microseconds(microseconds)).date()

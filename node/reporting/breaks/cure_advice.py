@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 from canonical.guest_ids import is_guest_id
 from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.cures import CURES, RULE_CAUSES, CureKind, describe_cure, describe_rule_advice
+from node.reporting.breaks.cures import CURES, RULE_CAUSES, describe_cure, describe_rule_advice
 from node.reporting.breaks.models import Words
+from node.reporting.breaks.queue_models import CureKind
 from node.reporting.breaks.rule_offers import add_cure, find_cure, find_sides
 from node.reporting.breaks.ssi_holds import is_held_for_ssi, list_held_trades
 from node.reporting.breaks.touch_causes import Touch, TouchCause

@@ -5,30 +5,14 @@ The texts of a cause are `touch_CAUSE`, its name, and `cure_CAUSE`, its advice.
 """
 
 from collections.abc import Mapping
-from enum import StrEnum
 from typing import Final
 
-from pydantic import Field
-from pydantic.json_schema import SkipJsonSchema
-
 from canonical.rules import Rules
-from node.core.base.output_model import OutputModel
 from node.core.rules.rule_cures import RuleCure
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.models import Words
+from node.reporting.breaks.queue_models import CureKind
 from node.reporting.breaks.touch_causes import TouchCause
-
-
-class CureKind(StrEnum):
-    """The data that ends a cause."""
-
-    TOLERANCE = "tolerance"
-    AGREEING_RULE = "agreeing_rule"  # it removes a check, and so needs both firms' identity keys
-    ALIAS = "alias"
-    SSI = "ssi"
-    DECLARATION = "declaration"
-    CALENDAR = "calendar"
-
 
 CURES: Final[Mapping[TouchCause, CureKind | None]] = {
     TouchCause.UNKNOWN_FUND: CureKind.ALIAS,
@@ -59,28 +43,6 @@ CURES: Final[Mapping[TouchCause, CureKind | None]] = {
 }
 RULE_CAUSES: Final = (TouchCause.ROUNDING, TouchCause.UNCONFIRMED, TouchCause.UNAFFIRMED)
 """The causes whose cure both firms sign. Whether it applies depends on their rules and messages."""
-
-
-class CureOffer(OutputModel):
-    """A cure that ends one cause for all of its trades. key: stable while the offer lasts.
-
-    title: the cause. step: the cure, or who must make it. count: the trades or messages with this cause.
-    items: the keys of their items in the queue. link: the path of the page's review; None if only the
-    provider can act.
-    """
-
-    key: str
-    cause: TouchCause
-    kind: CureKind
-    title: Words
-    step: Words
-    count: int
-    counterparty: str | None = None
-    counterparty_lei: str | None = None
-    items: tuple[str, ...] = ()
-    link: str | None = None
-    # The ids of the trades that `count` counts; none if it counts messages, which `items` then has.
-    trades: SkipJsonSchema[frozenset[str]] = Field(default=frozenset(), exclude=True)
 
 
 def name_cause(cause: TouchCause) -> Words:

@@ -17,8 +17,8 @@ from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.book_models import BookDifference, BooksStatus
-from node.reporting.breaks.cures import CureOffer
 from node.reporting.breaks.models import FigurePair, UninstructedMoney, WaitsFor, Words
+from node.reporting.breaks.touch_causes import TouchCause
 
 
 class QueueCause(StrEnum):
@@ -288,6 +288,39 @@ class Backlog(OutputModel):
     messages: int
     answers: int
     oldest: datetime
+
+
+class CureKind(StrEnum):
+    """The data that ends a cause."""
+
+    TOLERANCE = "tolerance"
+    AGREEING_RULE = "agreeing_rule"  # it removes a check, and so needs both firms' identity keys
+    ALIAS = "alias"
+    SSI = "ssi"
+    DECLARATION = "declaration"
+    CALENDAR = "calendar"
+
+
+class CureOffer(OutputModel):
+    """A cure that ends one cause for all of its trades. key: stable while the offer lasts.
+
+    title: the cause. step: the cure, or who must make it. count: the trades or messages with this cause.
+    items: the keys of their items in the queue. link: the path of the page's review; None if only the
+    provider can act.
+    """
+
+    key: str
+    cause: TouchCause
+    kind: CureKind
+    title: Words
+    step: Words
+    count: int
+    counterparty: str | None = None
+    counterparty_lei: str | None = None
+    items: tuple[str, ...] = ()
+    link: str | None = None
+    # The ids of the trades that `count` counts; none if it counts messages, which `items` then has.
+    trades: SkipJsonSchema[frozenset[str]] = Field(default=frozenset(), exclude=True)
 
 
 class WorkQueue(OutputModel):

@@ -20,10 +20,10 @@ from canonical.guest_ids import is_guest_id
 from canonical.identifiers import Lei
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.cure_advice import choose_advice
-from node.reporting.breaks.cures import CureKind, name_cause
+from node.reporting.breaks.cures import name_cause
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_touches import list_open_touches
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.queue_models import CureKind, QueueItem
 from node.reporting.breaks.settlement_queue import list_settlement_problems
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 from node.reporting.breaks.touches import TouchReader

@@ -19,11 +19,11 @@ from node.pipeline.settlement.ssi_gaps import get_place, load_gaps, select_curre
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import format_ssi, mark_ssi
 from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.cures import CURES, CureKind, CureOffer
+from node.reporting.breaks.cures import CURES
 from node.reporting.breaks.dismissals import build_item_key
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.queue_models import CureKind, CureOffer, QueueCause, QueueItem
 from node.reporting.breaks.rejections import build_rejection_key
 from node.reporting.breaks.ssi_holds import SsiHold, list_asked_trades, list_held_trades, list_ssi_holds
 from node.reporting.breaks.touch_causes import TouchCause

@@ -14,13 +14,13 @@ from adapters.clock import current_time
 from canonical.guest_ids import is_guest_id
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.backlog import read_backlog
-from node.reporting.breaks.cures import CureOffer
 from node.reporting.breaks.models import WaitsFor
 from node.reporting.breaks.open_trade import OpenTrade
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_items import list_break_items
 from node.reporting.breaks.queue_models import (
+    CureOffer,
     QueueCause,
     QueueFilter,
     QueueItem,

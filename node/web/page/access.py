@@ -13,19 +13,19 @@ from adapters.links.http.streams import EVENT_STREAM, encode_event
 from adapters.messages import LANGUAGES
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.clients.permissions import Permission
-from node.web.page import guest_mail
 from node.web.page.form_replies import PRESS, FormReplies
 from node.web.page.multipart import parse_text_fields
 from node.web.page.renderer import HEADERS, render_page
 from node.web.page.views import FIRM_NAME, Viewer
 from node.workflow.users.origins import Origin, list_origins
 from node.workflow.users.proxy import AuthProxy
-from node.workflow.users.sessions import GUEST_COOKIE, SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.sessions import GUEST_COOKIE, GUEST_PATH, SIGN_IN_PATH, PageSessions, Way
 from node.workflow.users.user import User
 
 FORM_BYTES_MAX = 64 * 1024
 FORM_FIELDS_MAX = 1_100  # enough for per-fund figures, and for two fields in each row of a bulk review
 TOKEN = "token"  # noqa: S105 - the field's name
+SESSION_ENDED = "ended"  # the parameter with which a guest arrives whose session has ended
 _LOOKING = ("GET", "HEAD")
 _HSTS = {"Strict-Transport-Security": "max-age=31536000"}
 
@@ -94,7 +94,7 @@ class PageAccess:
         if not cookie and headers.get("Sec-Fetch-Site") == "cross-site":
             raise HttpError(redirect_page(path, self.choose_language(headers, None)))
         if cookie.startswith(GUEST_COOKIE):
-            raise HttpError(see_other(f"{guest_mail.PATH}?{guest_mail.ENDED}=1"))
+            raise HttpError(see_other(f"{GUEST_PATH}?{SESSION_ENDED}=1"))
         place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
         raise HttpError(see_other(place))
 

@@ -33,10 +33,8 @@ from node.web.page.sources import PageData
 from node.workflow.users.guest_users import build_guest_login
 from node.workflow.users.origins import list_origins
 from node.workflow.users.roster import SIGN_INS
-from node.workflow.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
+from node.workflow.users.sessions import ADDRESS_SECONDS, GUEST_PATH, SIGN_IN_PATH, PageSessions
 
-PATH: Final = "/guest"
-ENDED: Final = "ended"  # the parameter with which a guest arrives whose session has ended
 SPONSOR, NOTICE = "from", "notice"  # the parameters of mailed links
 LINKS: Final = 3  # for one mail address at once, and then one as each expires
 REQUESTS, REQUEST_SECONDS = 10, 60.0  # from one IP address at once, and the time until a further one
@@ -161,10 +159,12 @@ class GuestMail:
         self, guest: Guest, address: str, kind: str, receipt: Receipt | None = None
     ) -> bool:
         if kind == "changed":
-            return await self._send(guest, address, kind, PATH)
+            return await self._send(guest, address, kind, GUEST_PATH)
         if (secret := self._sessions.create_notice(build_guest_login(address, guest.id))) is None:
             return False
-        path = f"{PATH}?{SPONSOR}={guest.sponsor}&{NOTICE}={secret}" + (f"&{receipt.days}" if receipt else "")
+        path = f"{GUEST_PATH}?{SPONSOR}={guest.sponsor}&{NOTICE}={secret}" + (
+            f"&{receipt.days}" if receipt else ""
+        )
         is_sent = await self._send(guest, address, kind, path, receipt)
         if not is_sent:
             self._sessions.delete_notice(secret)

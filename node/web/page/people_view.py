@@ -11,11 +11,11 @@ from node.pipeline.clients.permissions import PageRole, Permission
 from node.web.api.people import PAGE_PATH, load_people
 from node.web.page.access import Form, PageAccess
 from node.web.page.node_client import ActionClient
-from node.web.page.sign_in_view import JOIN_PATH
 from node.web.page.sources import PageData
 from node.web.page.views import Framed, PageView, Viewer, ViewResult
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus
 from node.workflow.users.roster import Roster
+from node.workflow.users.sessions import JOIN_PATH
 
 _STATUSES = (ActionStatus.DONE, ActionStatus.PROPOSED, ActionStatus.LATER)
 

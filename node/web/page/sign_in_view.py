@@ -18,7 +18,15 @@ from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.quarantine import read_quarantine
 from node.web.page import affirm_view, confirmations_view, guest_mail
-from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
+from node.web.page.access import (
+    FORM_BYTES_MAX,
+    SESSION_ENDED,
+    Form,
+    PageAccess,
+    csrf_token,
+    redirect_page,
+    safe_local_path,
+)
 from node.web.page.guest_mail import NOTICE, SPONSOR
 from node.web.page.node_client import OFFLINE, ActionClient
 from node.web.page.renderer import render_page
@@ -36,11 +44,17 @@ from node.workflow.users.passwords import (
 )
 from node.workflow.users.proxy import AuthProxy
 from node.workflow.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
-from node.workflow.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
+from node.workflow.users.sessions import (
+    BROWSER_SECONDS,
+    GUEST_PATH,
+    JOIN_PATH,
+    SIGN_IN_PATH,
+    PageSessions,
+    Way,
+)
 from node.workflow.users.user import User
 
 SECOND_FACTOR_PATH = "/second-factor"
-JOIN_PATH = "/join"
 _RELOADED = "reloaded"
 _TO_FIRST = see_other("/")
 
@@ -72,8 +86,8 @@ class SignInPages:
             Route("POST", SIGN_IN_PATH, self._by_password, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
             Route("GET", once, self._ask_once, is_open=True),
             Route("POST", once, self._by_address, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
-            Route("GET", guest_mail.PATH, self._ask_for_address, is_open=True),
-            Route("POST", guest_mail.PATH, self._by_mail, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
+            Route("GET", GUEST_PATH, self._ask_for_address, is_open=True),
+            Route("POST", GUEST_PATH, self._by_mail, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
             Route("GET", JOIN_PATH, self._ask_for_codes, is_open=True),
             Route(
                 "POST", JOIN_PATH, partial(self._join, asking), FORM_BYTES_MAX, is_open=True, bodies=(FORM,)
@@ -171,7 +185,7 @@ class SignInPages:
     async def _ask_for_address(self, call: HttpRequest) -> HttpResponse:
         if self._mail and NOTICE in call.query:
             return await self._open_notice(call)
-        if guest_mail.ENDED in call.query:
+        if SESSION_ENDED in call.query:
             return await self._show_guest_form(call, "guests_session_ended")
         return await self._show_guest_form(call, "" if self._mail else "guests_no_mail")
 
@@ -179,7 +193,7 @@ class SignInPages:
         """Show a known browser the form that signs it in, and any other the ordinary sign-in."""
         browser = self._guard.browser_cookie(call.headers)
         if not browser and _RELOADED not in call.query:  # a click in webmail brings no SameSite=Strict cookie
-            again = f"{guest_mail.PATH}?{urlencode({**call.query, _RELOADED: 1})}"
+            again = f"{GUEST_PATH}?{urlencode({**call.query, _RELOADED: 1})}"
             return redirect_page(again, self._guard.choose_language(call.headers, None))
         if person := self._sign_ins.find_notice_user(call.query[NOTICE], browser):
             sponsor = await self._name_sponsor(call, person)
@@ -385,7 +399,7 @@ class SignInPages:
 
 def _build_guest_path(sponsor: str) -> str:
     """Return the path of the guests' sign-in form that names a sponsor, given by its LEI."""
-    return f"{guest_mail.PATH}?{urlencode({SPONSOR: sponsor})}" if sponsor else guest_mail.PATH
+    return f"{GUEST_PATH}?{urlencode({SPONSOR: sponsor})}" if sponsor else GUEST_PATH
 
 
 def _find_notice_target(call: HttpRequest) -> str:

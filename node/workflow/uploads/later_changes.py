@@ -11,11 +11,10 @@ from node.pipeline.tables.column_guess import ACTION, SECURITY
 from node.pipeline.tables.drafts import Draft
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE, TRADE_DATE
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL
+from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 
 
 class LastVersion(NamedTuple):

@@ -39,9 +39,9 @@ from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.meanings import ALLOCATION_ID
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.questions import Question
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.standing_answers import QUESTION_CODES
+from node.pipeline.tables.unread import NEW
 from node.reporting.breaks.continued_rejections import build_continuation_prefix, find_correction
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.rejections import build_rejection_key

@@ -27,6 +27,8 @@ from node.workflow.users.second_factor import TotpStore
 from node.workflow.users.user import User
 
 SIGN_IN_PATH = "/sign-in"  # a one-time sign-in link appends its secret to this path
+JOIN_PATH = "/join"  # where an invited user signs in for the first time
+GUEST_PATH = "/guest"  # where a guest asks for a sign-in link
 GUEST_COOKIE = "guest."  # begins the cookie of a guest's session, and outlasts its record
 ADDRESS_SECONDS = 600.0
 NOTICE_SECONDS = 7 * 86_400.0  # a notice may be read after a long weekend

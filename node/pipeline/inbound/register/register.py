@@ -60,7 +60,7 @@ from node.pipeline.inbound.stored_sources import ReadItem
 from node.pipeline.tables.changed_trades import CHANGED_TRADES, load_changes
 from node.pipeline.tables.identity import IDENTITY, RowIdentity
 from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows
-from node.pipeline.tables.rows import NEW
+from node.pipeline.tables.unread import NEW
 from node.pipeline.tables.verdicts import Mark
 
 _LISTED_MAX: Final = 5

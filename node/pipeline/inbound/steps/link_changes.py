@@ -52,10 +52,9 @@ from node.pipeline.tables.findings import Finding
 from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange, RowIdentity
 from node.pipeline.tables.link_file import build_finding_problem
 from node.pipeline.tables.row_versions import describe_lower
-from node.pipeline.tables.rows import NEW
 from node.pipeline.tables.sent_trades import SentTrades
 from node.pipeline.tables.summary import summarise
-from node.pipeline.tables.unread import CANCEL
+from node.pipeline.tables.unread import CANCEL, NEW
 from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
 _UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)

@@ -35,7 +35,7 @@ from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.core.store.store import STORE_FILE
 from node.operations.recovery.restore import restore_store
-from node.pipeline.settlement.ssi_enrichment import find_market_day
+from node.pipeline.terms.market_dates import find_market_day
 from node.pipeline.trade_notes.clearance import CLEARANCE, give_clearance, list_open_requests
 from node.reporting.audit.audit import audit
 from node.reporting.trade_index.file import INDEX_FILE
