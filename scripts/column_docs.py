@@ -8,8 +8,8 @@ from canonical.fund_amounts import FUND_AMOUNTS
 from node.operations.governance.master_lists import PRIVATE_FUND
 from node.operations.securities.columns import HEADINGS
 from node.pipeline.ssis.ssi_columns import SSI_FIELDS
-from node.pipeline.tables.meanings import FIELDS, IGNORED, ORDER, UNOWNED_ORDER, label_of
-from node.pipeline.tables.ssi_headings import BIC, PARTIES
+from node.pipeline.tables.columns.meanings import FIELDS, IGNORED, ORDER, UNOWNED_ORDER, label_of
+from node.pipeline.tables.columns.ssi_headings import BIC, PARTIES
 from scripts.appendix_tables import APPENDIX, format_table
 
 PAGE = APPENDIX / "columns.md"

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from node.pipeline.tables.verdicts import ANY, DECISIONS, Mark, Relation
+from node.pipeline.tables.changes.verdicts import ANY, DECISIONS, Mark, Relation
 
 PAGE = Path(__file__).resolve().parents[1] / "docs" / "appendix" / "row-verdicts.md"
 _HEAD = """\

@@ -29,7 +29,7 @@ from node.onboarding.new_client.sample_source import list_layout_names
 from node.onboarding.new_client.standard_questions import ask_about_custodian
 from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
-from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.base.master_data import MasterDataLookup
 
 
 def draft_client(

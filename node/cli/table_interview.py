@@ -21,8 +21,8 @@ from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.onboarding.new_client.question_rows import AGREED
 from node.onboarding.new_client.table_questions import list_table_questions, survey_sample
 from node.onboarding.new_client.table_survey import TableSample, TableSurvey
-from node.pipeline.tables.column_guess import ACTION
-from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.column_guess import ACTION
 from node.pipeline.tables.standing_answers import OF_ONE_FILE
 
 _WIDTH_MAX: Final = 80

@@ -15,7 +15,7 @@ from node.consortium.setup.package_data import shared_folder
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.instruction_check import check_instruction_mapping
 from node.onboarding.mapping_tools.selection import find_mapping_file, pair_with_codecs
-from node.pipeline.tables.meanings import FIELDS, QUANTITY_OF
+from node.pipeline.tables.columns.meanings import FIELDS, QUANTITY_OF
 
 FILL_IN = "FILL IN"
 """The placeholder in field rules drafted up to release 0.8.0, for a value that the sample does not give."""

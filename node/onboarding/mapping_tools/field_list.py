@@ -5,7 +5,7 @@ from adapters.charsets import UTF_8, decode_text
 from adapters.errors import YakujoError
 from adapters.layout import FieldSpecification
 from node.onboarding.mapping_tools.copybook import parse_copybook
-from node.pipeline.tables.source import DELIMITED
+from node.pipeline.tables.columns.source import DELIMITED
 
 
 class FieldListError(YakujoError):

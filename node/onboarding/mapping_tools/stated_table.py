@@ -7,11 +7,11 @@ from adapters.clock import current_time
 from adapters.format import NativeMessage
 from adapters.mapping.rules import MappingFile
 from node.pipeline.clients.table_client import TableClient
-from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.limits import LINK_ROWS_MAX
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.stated_master_data import StatedMasterData
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
 from node.pipeline.tables.reader import read_table
-from node.pipeline.tables.source import TableSource
-from node.pipeline.tables.stated_master_data import StatedMasterData
 
 
 def read_stated_table(raw: bytes, mapping: MappingFile, charset: str = "") -> tuple[NativeMessage, ...]:

@@ -47,7 +47,7 @@ from node.onboarding.mapping_tools.message_types import split_log
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.native_fields import text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
-from node.pipeline.tables.stated_master_data import NO_COUNTRY
+from node.pipeline.tables.columns.stated_master_data import NO_COUNTRY
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.counterparty_codes import OwnCodes, get_addressee, with_own_codes
 from node.pipeline.terms.market_dates import find_market_date, find_timestamps

@@ -13,9 +13,9 @@ from adapters.status_words import find_cancel_word
 from node.onboarding.mapping_tools.draft_options import AnswerError
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.onboarding.new_client.table_survey import TableSurvey
-from node.pipeline.tables.action_codes import infer_action_codes, read_action_word
-from node.pipeline.tables.column_guess import ACTION
-from node.pipeline.tables.unread import AMEND, CANCEL, CANCELLED_SIDES
+from node.pipeline.tables.columns.action_codes import infer_action_codes, read_action_word
+from node.pipeline.tables.columns.column_guess import ACTION
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, CANCELLED_SIDES
 
 _KEYS: Final = {AMEND: "correction", CANCEL: "cancellation"}
 _PAGE, _REBOOK = "page", "rebook"

@@ -12,7 +12,7 @@ from node.consortium.setup.settings import load_client_settings
 from node.core.base.private_file import make_private_folder, write_private
 from node.onboarding.new_client.question_file import FirmQuestion
 from node.onboarding.new_client.redraft import Redraft, can_redraft
-from node.pipeline.tables.source import TableSource
+from node.pipeline.tables.columns.source import TableSource
 
 DRAFTS_FOLDER = "onboarding"
 REQUEST_SUFFIX = ".request.json"

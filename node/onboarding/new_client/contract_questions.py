@@ -16,10 +16,12 @@ from adapters.formats.delimited.column_names import (
 )
 from adapters.formats.delimited.table import TableColumn
 from node.onboarding.new_client.proved_columns import suggest_by_sum
-from node.pipeline.tables.action_codes import read_action_word
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.column_doubts import may_name_counterparty
-from node.pipeline.tables.column_guess import (
+from node.pipeline.tables.base.contract import RowKey
+from node.pipeline.tables.base.questions import Option, Question, Scope, options_of
+from node.pipeline.tables.columns.action_codes import read_action_word
+from node.pipeline.tables.columns.column_doubts import may_name_counterparty
+from node.pipeline.tables.columns.column_guess import (
     ACTION,
     COUNTERPARTY,
     CURRENCY,
@@ -28,10 +30,7 @@ from node.pipeline.tables.column_guess import (
     format_examples,
     is_security_code,
 )
-from node.pipeline.tables.contract import RowKey
-from node.pipeline.tables.documents.flatten import RECORD_COLUMN
-from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
     COMMISSION,
@@ -51,9 +50,10 @@ from node.pipeline.tables.meanings import (
     is_quantity,
     name_field,
 )
-from node.pipeline.tables.proposals import guess_meanings
-from node.pipeline.tables.questions import Option, Question, Scope, options_of
-from node.pipeline.tables.unread import CANCELLED_SIDES, is_cancel_heading
+from node.pipeline.tables.columns.proposals import guess_meanings
+from node.pipeline.tables.columns.unread import CANCELLED_SIDES, is_cancel_heading
+from node.pipeline.tables.documents.flatten import RECORD_COLUMN
+from node.pipeline.tables.link_file import LinkFile
 
 COLUMN_OF: Final = "column_of"
 """The topic of the question which column has a field. Its answer is a heading."""

@@ -8,15 +8,15 @@ from node.onboarding.new_client.contract_questions import marks_cancellations
 from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY
-from node.pipeline.tables.declarations import STRIP
+from node.pipeline.tables.base.questions import Option, Question, Scope
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY
+from node.pipeline.tables.columns.declarations import STRIP
+from node.pipeline.tables.columns.layout import BLOCK_ACCOUNT
+from node.pipeline.tables.columns.meanings import IGNORED, ORDER, REFERENCE, SETTLEMENT_DATE, SIDE, VERSION
+from node.pipeline.tables.columns.units import MINOR
 from node.pipeline.tables.documents.flatten import RECORD_COLUMN
-from node.pipeline.tables.layout import BLOCK_ACCOUNT
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import IGNORED, ORDER, REFERENCE, SETTLEMENT_DATE, SIDE, VERSION
-from node.pipeline.tables.questions import Option, Question, Scope
 from node.pipeline.tables.standing_answers import AS_PROPOSED
-from node.pipeline.tables.units import MINOR
 from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 _NO_SETTLEMENT_DATE: Final = (

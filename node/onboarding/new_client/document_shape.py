@@ -14,11 +14,9 @@ from adapters.document_tree import Element
 from adapters.formats.delimited.cell_values import looks_numeric
 from adapters.formats.delimited.column_names import expand_words, find_meaning
 from node.onboarding.mapping_tools.draft_options import AnswerError, SampleError
-from node.pipeline.tables.column_guess import SECURITY, is_isin
-from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS, find_code_name
-from node.pipeline.tables.documents.labels import names_change
-from node.pipeline.tables.limits import DOCUMENT_PATHS_MAX
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.limits import DOCUMENT_PATHS_MAX
+from node.pipeline.tables.columns.column_guess import SECURITY, is_isin
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
     PRICE,
@@ -27,7 +25,9 @@ from node.pipeline.tables.meanings import (
     SIDE,
     TRADE_DATE,
 )
-from node.pipeline.tables.source import TableSource
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS, find_code_name
+from node.pipeline.tables.documents.labels import names_change
 
 RECORDS, FUNDS = "records", "funds"
 """The answers by which the operator names the path of the trades, and that of a trade's funds."""

@@ -33,7 +33,7 @@ from node.onboarding.new_client.sample_dialect import draft_fix_dialect, draft_m
 from node.onboarding.new_client.sample_source import detect_source
 from node.onboarding.new_client.standard_questions import ask_about_sender
 from node.onboarding.new_client.wanted_copies import choose_fix_copies, choose_swift_copies, list_swift_copies
-from node.pipeline.tables.source import TableSource
+from node.pipeline.tables.columns.source import TableSource
 from node.pipeline.terms.party_fields import has_lone_local_commission
 
 _INBOUND = "trades"

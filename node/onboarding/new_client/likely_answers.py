@@ -17,12 +17,11 @@ from adapters.layout import SampleColumn
 from canonical.problems import shortened
 from node.consortium.securities.descriptions import read_product
 from node.onboarding.new_client.contract_questions import COLUMN_OF, NO_COLUMN
-from node.pipeline.tables.action_codes import guess_action_word, infer_action_codes, infer_side_codes
-from node.pipeline.tables.column_doubts import is_known_product
-from node.pipeline.tables.column_guess import ACTION, SECURITY, format_examples
-from node.pipeline.tables.documents.labels import names_change
-from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.action_codes import guess_action_word, infer_action_codes, infer_side_codes
+from node.pipeline.tables.columns.column_doubts import is_known_product
+from node.pipeline.tables.columns.column_guess import ACTION, SECURITY, format_examples
+from node.pipeline.tables.columns.meanings import (
     CHARGES,
     NET,
     PRICE,
@@ -33,10 +32,11 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     name_field,
 )
-from node.pipeline.tables.questions import Question, Scope
-from node.pipeline.tables.sheets import locate_line
-from node.pipeline.tables.units import AS_WRITTEN, PER_TRADE
-from node.pipeline.tables.unread import AMEND, CANCEL, LEAVE_OUT, SEND, SKIP, names_other_event
+from node.pipeline.tables.columns.sheets import locate_line
+from node.pipeline.tables.columns.units import AS_WRITTEN, PER_TRADE
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, LEAVE_OUT, SEND, SKIP, names_other_event
+from node.pipeline.tables.documents.labels import names_change
+from node.pipeline.tables.link_file import LinkFile
 
 _QUOTED: Final = (REFERENCE, ACTION, SIDE, SECURITY, QUANTITY, PRICE, *CHARGES, NET)
 _FITTING_FIRST: Final = (

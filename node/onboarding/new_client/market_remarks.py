@@ -9,8 +9,8 @@ from canonical.message import Role
 from canonical.settlement.participants import is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.onboarding.new_client.table_survey import TableSurvey
-from node.pipeline.tables.layout import NO_TAX, TAX_ADDED, TAX_INCLUDED
-from node.pipeline.tables.meanings import COMMISSION, VENUE
+from node.pipeline.tables.columns.layout import NO_TAX, TAX_ADDED, TAX_INCLUDED
+from node.pipeline.tables.columns.meanings import COMMISSION, VENUE
 
 _TAX_QUESTION: Final = "tax:(JP, JPY)"  # the one market whose commission is taxed without signed rules
 

@@ -28,8 +28,8 @@ from node.onboarding.new_client.stated_draft import list_undecided, render_state
 from node.onboarding.new_client.table_mapping import list_saved_answers
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.column_guess import format_examples
-from node.pipeline.tables.meanings import IGNORED
+from node.pipeline.tables.columns.column_guess import format_examples
+from node.pipeline.tables.columns.meanings import IGNORED
 
 SCHEMA = "mapping.schema.json"
 

@@ -20,9 +20,9 @@ from node.consortium.setup.settings import ClientSettings
 from node.core.base.private_file import write_private
 from node.pipeline.clients.client import Client, mappings_folder
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.contract import ANY_VALUE_IS_NEW
-from node.pipeline.tables.source import TableSource
-from node.pipeline.tables.unread import only_describes
+from node.pipeline.tables.base.contract import ANY_VALUE_IS_NEW
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.unread import only_describes
 
 log = structlog.get_logger(__name__)
 

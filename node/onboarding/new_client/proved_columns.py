@@ -15,14 +15,11 @@ from adapters.formats.delimited.hints import find_status_word
 from adapters.formats.delimited.table import TableColumn
 from adapters.mapping.security_codes import detect_scheme
 from node.consortium.securities.descriptions import read_product
-from node.pipeline.tables.action_codes import read_action_abbreviation, read_action_word
-from node.pipeline.tables.amounts import charges_explain_net, is_row_balanced
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, SECURITY, is_isin
-from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS
-from node.pipeline.tables.documents.labels import names_change
-from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.columns.action_codes import read_action_abbreviation, read_action_word
+from node.pipeline.tables.columns.amounts import charges_explain_net, is_row_balanced
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, SECURITY, is_isin
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
     COMMISSION,
@@ -35,9 +32,12 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     name_field,
 )
+from node.pipeline.tables.columns.units import AS_WRITTEN
+from node.pipeline.tables.columns.unread import SEND, is_cancel_heading, may_mark_change, names_other_event
+from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS
+from node.pipeline.tables.documents.labels import names_change
+from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.open_questions import list_open_questions
-from node.pipeline.tables.units import AS_WRITTEN
-from node.pipeline.tables.unread import SEND, is_cancel_heading, may_mark_change, names_other_event
 
 _OTHER_FEE: Final = FIELDS["other_fee"]
 _OF_ANOTHER: Final = {

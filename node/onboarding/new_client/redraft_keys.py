@@ -12,7 +12,7 @@ from node.consortium.setup.settings import ClientSettings, load_client_settings
 from node.onboarding.mapping_tools.selection import load_client_mappings
 from node.onboarding.mapping_tools.trial import MappingTrial, MappingTrialField, try_mappings
 from node.onboarding.new_client.client_files import ClientFiles
-from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE
+from node.pipeline.tables.columns.meanings import ALLOCATION_ID, REFERENCE
 
 _KEYS: Final = {"reference": REFERENCE, "allocation_id": rf"{ALLOCATION_ID}|\w+/[0-9]+/reference"}
 """The canonical places of each key in a trial. A trade is known by the first key that it has."""

@@ -7,9 +7,9 @@ from typing import Any, Final
 from adapters.mapping.security_codes import detect_scheme
 from canonical.identifiers import AccountScheme, is_isin, is_japan_code
 from node.onboarding.mapping_tools.trial import MappingTrialMessage
-from node.pipeline.tables.column_guess import SECURITY
+from node.pipeline.tables.columns.column_guess import SECURITY
+from node.pipeline.tables.columns.meanings import ACCOUNT
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ACCOUNT
 
 # Most securities have a SEDOL, so a firm that also sends ISINs gets those. CUSIPs are of one region.
 _SCHEMES: Final = ("cusip", "isin", "sedol", "ticker")

@@ -16,15 +16,15 @@ from adapters.mapping.table_rule import TableRule
 from node.onboarding.mapping_tools.draft_options import AnswerError, SampleError
 from node.onboarding.mapping_tools.field_list import parse_field_list
 from node.onboarding.new_client.document_shape import FUNDS, NO_FUNDS, RECORDS, find_shape
-from node.pipeline.tables.action_codes import read_action_word
-from node.pipeline.tables.column_guess import ACTION
+from node.pipeline.tables.base.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.columns.action_codes import read_action_word
+from node.pipeline.tables.columns.column_guess import ACTION
+from node.pipeline.tables.columns.meanings import SIDE, SIDES
+from node.pipeline.tables.columns.source import DELIMITED, TableSource
 from node.pipeline.tables.documents.flatten import flatten_documents
-from node.pipeline.tables.limits import LINK_ROWS_MAX
 from node.pipeline.tables.link_file import build_finding_problem
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import SIDE, SIDES
 from node.pipeline.tables.reader import read_table
-from node.pipeline.tables.source import DELIMITED, TableSource
 
 _BEFORE_DOCUMENT: Final = b"\xef\xbb\xbf\xff\xfe\0 \t\r\n"  # byte order marks, and white space in any UTF
 _DOCUMENTS: Final = {b"{": "json", b"[": "json", b"<": "xml"}

@@ -14,19 +14,19 @@ from node.onboarding.new_client.contract_text import format_question
 from node.onboarding.new_client.table_mapping import UNFINISHED, list_saved_answers, render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample, TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
-from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.meanings import IGNORED
-from node.pipeline.tables.questions import Question, Scope
-from node.pipeline.tables.source import TableSource
-from node.pipeline.tables.standing_answers import OF_ONE_FILE
-from node.pipeline.tables.stated_master_data import (
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.meanings import IGNORED
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.stated_master_data import (
     LISTING_CURRENCY,
     NO_COUNTRY,
     ROLE,
     StatedMasterData,
     find_role,
 )
-from node.pipeline.tables.units import PERCENT
+from node.pipeline.tables.columns.units import PERCENT
+from node.pipeline.tables.standing_answers import OF_ONE_FILE
 
 _PERCENT: Final = str(PERCENT)
 _SENDERS: Final = {"broker": Role.INVESTOR, "investor": Role.BROKER}  # by the counterparty's field

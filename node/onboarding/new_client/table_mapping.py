@@ -26,16 +26,16 @@ from node.onboarding.new_client.contract_questions import COLUMN_OF
 from node.onboarding.new_client.table_survey import TableSurvey
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.table_client import LeftOutRows, TableClient, TableTrade
-from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
-from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY, SECURITY
+from node.pipeline.tables.columns.meanings import ACCOUNT, AMOUNTS, FEES, IGNORED
+from node.pipeline.tables.columns.sheets import locate_line
+from node.pipeline.tables.columns.units import AS_WRITTEN, PER_TRADE
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ACCOUNT, AMOUNTS, FEES, IGNORED
 from node.pipeline.tables.open_questions import list_open_questions
-from node.pipeline.tables.questions import Question, Scope
-from node.pipeline.tables.rows import Row
-from node.pipeline.tables.sheets import locate_line
+from node.pipeline.tables.rows.drafts import Draft
+from node.pipeline.tables.rows.rows import Row
 from node.pipeline.tables.standing_answers import AS_PROPOSED
-from node.pipeline.tables.units import AS_WRITTEN, PER_TRADE
 
 UNFINISHED: Final = (
     "# Questions are open: answer them with `yakujo client add --replace`, or here and delete this line."

@@ -10,8 +10,8 @@ from node.onboarding.new_client.document_shape import FUNDS
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.onboarding.new_client.table_survey import TableSample, TableSurvey
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.meanings import FIELDS, QUANTITY_OF, REPEATABLE
-from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.meanings import FIELDS, QUANTITY_OF, REPEATABLE
 
 _EXPLAINED_CHOICES_MAX: Final = 14
 _ONLY_IF_READ: Final = "Answer only if this column is a price, a quantity or an amount."

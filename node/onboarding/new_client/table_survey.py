@@ -43,14 +43,14 @@ from node.onboarding.new_client.likely_answers import (
 from node.onboarding.new_client.proved_columns import prove_answers
 from node.onboarding.new_client.question_file import UNANSWERED
 from node.onboarding.new_client.sample_source import flatten_funds, read_samples
-from node.pipeline.tables import declarations
 from node.pipeline.tables.answered_file import COLUMN_PREFIX, add_answers
-from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.contract import ANY_VALUE_IS_NEW
-from node.pipeline.tables.layout import BLOCK_ACCOUNT, list_headings
-from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.contract import ANY_VALUE_IS_NEW
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.base.questions import Question, Questionnaire, Scope
+from node.pipeline.tables.columns import declarations
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.layout import BLOCK_ACCOUNT, list_headings
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
     CHARGES,
@@ -63,13 +63,13 @@ from node.pipeline.tables.meanings import (
     VERSION,
     name_field,
 )
+from node.pipeline.tables.columns.proposals import has_no_effect, is_copy
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.units import AS_WRITTEN, MINOR, PERCENT, UnitFinder
+from node.pipeline.tables.columns.unread import SEND, UNREAD_MEANINGS
+from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.open_questions import list_open_questions
-from node.pipeline.tables.proposals import has_no_effect, is_copy
-from node.pipeline.tables.questions import Question, Questionnaire, Scope
-from node.pipeline.tables.source import TableSource
 from node.pipeline.tables.standing_answers import AS_PROPOSED, OF_ONE_FILE
-from node.pipeline.tables.units import AS_WRITTEN, MINOR, PERCENT, UnitFinder
-from node.pipeline.tables.unread import SEND, UNREAD_MEANINGS
 from node.pipeline.terms.minor_units import QUOTED_IN_MINOR_UNITS
 
 CONTRACT_CHOICES: Final = {"key": ("allocation_id", "reference", "none"), "files": ("changes", "state")}

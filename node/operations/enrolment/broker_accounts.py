@@ -32,7 +32,7 @@ from node.core.base.toml_files import validate_model
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.operations.enrolment.list_questions import Choices, ListQuestions, propose_by_words
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
-from node.pipeline.tables.ssi_headings import combine_words
+from node.pipeline.tables.columns.ssi_headings import combine_words
 
 _CLIENT: Final = "client clients customer counterparty assetmanager manager investmentmanager investor 顧客"
 _FUND: Final = "fund fundcode fundid fundlei fundaccount fundref portfolio portfoliocode portfolioid"

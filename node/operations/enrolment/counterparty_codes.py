@@ -11,7 +11,7 @@ from adapters.layout import SampleColumn
 from canonical.settlement.participants import is_bic
 from node.consortium.setup.cards import SetupError
 from node.core.base.list_files import read_list_rows
-from node.pipeline.tables.ssi_headings import BIC, combine_words
+from node.pipeline.tables.columns.ssi_headings import BIC, combine_words
 
 _FIRMS: Final = "broker executingbroker dealer counterparty cpty client customer manager 証券会社 取引先 顧客"
 

@@ -32,7 +32,7 @@ from node.operations.enrolment.fund_accounts import FundCustody
 from node.operations.enrolment.list_questions import Choices, ListQuestions, propose_by_words
 from node.operations.governance.master_lists import PRIVATE_FUND, read_fund_list
 from node.pipeline.funds.records import Fund, build_key
-from node.pipeline.tables.ssi_headings import (
+from node.pipeline.tables.columns.ssi_headings import (
     ACCOUNT_AT_GLOBAL,
     BANK_ACCOUNTS,
     BIC,

@@ -34,7 +34,7 @@ from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.onboarding.new_client.sample_files import FILES_MAX, LEFT_BY_PROGRAMS
 from node.operations.enrolment.list_kinds import ListTrial, is_mostly
 from node.operations.enrolment.tolerance_list import is_tolerance_list
-from node.pipeline.tables.meanings import SIDES
+from node.pipeline.tables.columns.meanings import SIDES
 
 _BYTES_MAX: Final = DelimitedLimits().bytes_max
 _TOP_CHARACTERS: Final = 200_000

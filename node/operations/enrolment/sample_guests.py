@@ -19,9 +19,9 @@ from node.pipeline.clients.table_client import TableClient
 from node.pipeline.funds.records import fold_code, format_code
 from node.pipeline.inbound.unknown_codes.inspection import list_accounts
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.tables.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.meanings import ACCOUNT, TRADE_DATE
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ACCOUNT, TRADE_DATE
 from node.pipeline.terms.code_lookup import try_validate
 from node.pipeline.terms.counterparty_codes import FIRMS
 from node.pipeline.terms.security_lookup import get_trade_date

@@ -14,7 +14,7 @@ from node.operations.rehearsal.stand_in import TradeMessage
 from node.operations.translation.placeholders import LEIS, NO_DATE, build_isin, build_network
 from node.operations.translation.results import TranslationNote
 from node.pipeline.funds.records import fold_code
-from node.pipeline.tables.stated_master_data import NO_COUNTRY
+from node.pipeline.tables.columns.stated_master_data import NO_COUNTRY
 
 
 class ImpliedCodes:

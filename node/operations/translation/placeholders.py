@@ -16,7 +16,7 @@ from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.setup.market_clocks import with_clocks
 from node.consortium.setup.shipped_markets import with_shipped_markets
 from node.operations.translation.results import TranslationNote
-from node.pipeline.tables.stated_master_data import NO_COUNTRY
+from node.pipeline.tables.columns.stated_master_data import NO_COUNTRY
 
 ROLE_NAMES: Final = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
 OPPOSITE: Final = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}

@@ -18,9 +18,9 @@ from node.onboarding.new_client.table_mapping import iter_trades
 from node.operations.translation.placeholders import OPPOSITE, UNNAMED, build_isin, note_isin
 from node.operations.translation.results import ParsedInput, Statement, TranslationNote
 from node.pipeline.clients.table_client import TableTrade
-from node.pipeline.tables.column_guess import COUNTERPARTY, SECURITY
-from node.pipeline.tables.meanings import SECURITY_NAME
-from node.pipeline.tables.stated_master_data import NO_COUNTRY, find_role
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY, SECURITY
+from node.pipeline.tables.columns.meanings import SECURITY_NAME
+from node.pipeline.tables.columns.stated_master_data import NO_COUNTRY, find_role
 from node.pipeline.terms.code_lookup import try_validate
 
 _QUESTIONS_SHOWN = 5

@@ -24,7 +24,7 @@ from node.pipeline.history.trade_outline import (
     outline_messages,
     read_outline,
 )
-from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows, list_unnumbered_keys
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS, KeyedRows, list_unnumbered_keys
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.terms.defaults import PLACEHOLDER_PRICE
 from node.pipeline.terms.security_lookup import read_facts, resolve_instrument

@@ -13,7 +13,7 @@ from pydantic import BaseModel, ValidationError
 
 from node.core.store.store import fetch_all
 from node.pipeline.clients.table_client import TableClient
-from node.pipeline.tables.questions import Option
+from node.pipeline.tables.base.questions import Option
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 
 TABLE_ANSWERS: Final = "table_answers"

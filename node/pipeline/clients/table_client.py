@@ -34,22 +34,22 @@ from node.pipeline.clients.control_values import echo_lone_nets
 from node.pipeline.clients.fingerprints import digest_item
 from node.pipeline.history.trade_outline import TradeOutline, echo_outlines
 from node.pipeline.tables.answered_file import FileAnswers, add_answers, split_answers
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.tables.changed_trades import echo_changes, echo_versions
-from node.pipeline.tables.column_guess import EARLIER
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange
-from node.pipeline.tables.keyed_rows import KEYED_ROWS, pack_citing_row, pack_rows
-from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.changes.identity import IDENTITY, SIBLINGS_MAX, FileChange
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS, pack_citing_row, pack_rows
+from node.pipeline.tables.columns.column_guess import EARLIER
+from node.pipeline.tables.columns.meanings import REFERENCE
+from node.pipeline.tables.columns.sheets import locate_line
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.terms import OFF_NETWORK
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import REFERENCE
-from node.pipeline.tables.other_rows import list_possible_targets
 from node.pipeline.tables.reader import read_table
 from node.pipeline.tables.row_outlines import outline_drafts
-from node.pipeline.tables.sheets import locate_line
-from node.pipeline.tables.source import TableSource
-from node.pipeline.tables.terms import OFF_NETWORK
+from node.pipeline.tables.rows.drafts import Draft
+from node.pipeline.tables.rows.other_rows import list_possible_targets
 from node.pipeline.terms.security_kind import KIND
 
 ANSWERED_APART = "@apart"

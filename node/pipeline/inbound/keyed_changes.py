@@ -27,7 +27,7 @@ from node.pipeline.history.waiting_messages import MessageOutline, SupersededMes
 from node.pipeline.inbound.arrival_progress import ArrivalState
 from node.pipeline.inbound.steps.link_changes import build_receipt, open_sent_trades
 from node.pipeline.inbound.steps.seen_versions import SeenVersions
-from node.pipeline.tables.block_rows import (
+from node.pipeline.tables.changes.block_rows import (
     FILLS,
     FILLS_JSON,
     BlockError,
@@ -37,16 +37,16 @@ from node.pipeline.tables.block_rows import (
     build_block,
     split_block,
 )
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import CITING_ROW, KEYED_ROWS, STATED_KEYS, KeyedRow, KeyedRows
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.keyed_rows import CITING_ROW, KEYED_ROWS, STATED_KEYS, KeyedRow, KeyedRows
+from node.pipeline.tables.changes.outdated_versions import is_outdated_row
+from node.pipeline.tables.changes.row_history import RowHistory
+from node.pipeline.tables.changes.sent_blocks import SentBlock, find_blocks
+from node.pipeline.tables.changes.sent_trades import SentTrades
+from node.pipeline.tables.changes.trade_figures import TradeFigures
+from node.pipeline.tables.changes.verdicts import Mark
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, NEW
 from node.pipeline.tables.link_file import build_finding_problem
-from node.pipeline.tables.outdated_versions import is_outdated_row
-from node.pipeline.tables.row_history import RowHistory
-from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
-from node.pipeline.tables.sent_trades import SentTrades
-from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL, NEW
-from node.pipeline.tables.verdicts import Mark
 from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.upload_defaults import generate_reference
 

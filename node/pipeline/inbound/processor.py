@@ -89,7 +89,7 @@ from node.pipeline.ssis.ssi import has_ssis
 from node.pipeline.ssis.ssi_market import note_uncovered_markets
 from node.pipeline.statements.statement_processor import StatementProcessor
 from node.pipeline.tables.answered_file import read_answers
-from node.pipeline.tables.keyed_rows import KEYED_ROWS
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS
 from node.pipeline.trade_notes.delayed_messages import note_delay
 
 _Arrivals: TypeAlias = Sequence[tuple[StoredArrival, Sequence[ReadItem]]]

@@ -60,8 +60,8 @@ from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.inbound.unknown_codes.replies import REQUESTED
 from node.pipeline.outbound.after_consent import CONSENTS
 from node.pipeline.publishing.outbox import serialize_submission
-from node.pipeline.tables.identity import IDENTITY
-from node.pipeline.tables.keyed_rows import KEYED_ROWS
+from node.pipeline.tables.changes.identity import IDENTITY
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS
 
 SentItem = TradeItem | UnchangedSubmission
 

@@ -18,7 +18,7 @@ from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, outline_messages
 from node.pipeline.tables.answered_file import read_answers
-from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.changes.trade_figures import TradeFigures
 
 _LEDGER_LAG: Final = 86_400 * 1_000_000  # the ledger's clock stands still while most members are silent
 _TIME: Final = "SELECT time FROM archive WHERE first > ? ORDER BY first LIMIT 1"  # of the next block

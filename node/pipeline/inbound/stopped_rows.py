@@ -9,8 +9,8 @@ from adapters.messages import CodedText
 from canonical.answer_text import problem_text
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows, list_unnumbered_keys
-from node.pipeline.tables.verdicts import Mark
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS, KeyedRows, list_unnumbered_keys
+from node.pipeline.tables.changes.verdicts import Mark
 
 _KEY_CHARACTERS_MAX: Final = 400  # in the text of one problem
 _NOTES_MAX: Final = PROBLEMS_PER_MESSAGE_MAX // 2

@@ -21,7 +21,7 @@ from node.pipeline.history.waiting_messages import list_in_arrival
 from node.pipeline.inbound.failed_messages import FailedMessage
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.steps.link_changes import is_unnumbered
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
 
 _Trade: TypeAlias = ParsedSubmission | UnchangedSubmission | DirectReply
 ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage

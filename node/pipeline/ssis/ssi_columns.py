@@ -11,7 +11,7 @@ from adapters.layout import SampleColumn
 from adapters.mapping.market_names import find_country
 from canonical.settlement.participants import is_bic
 from node.pipeline.ssis.ssi_input import COLUMNS
-from node.pipeline.tables.ssi_headings import (
+from node.pipeline.tables.columns.ssi_headings import (
     ACCOUNT_AT_AGENT,
     BANK_ACCOUNTS,
     BIC,

@@ -38,7 +38,7 @@ from node.core.base.list_files import (
 )
 from node.pipeline.ssis.ssi_columns import SSI_FIELDS, assign_by_context, read_place
 from node.pipeline.ssis.ssi_input import CHAIN, CLEAR, KEYS, VALUES, SsiFieldsError, parse_ssi_rows
-from node.pipeline.tables.ssi_headings import (
+from node.pipeline.tables.columns.ssi_headings import (
     ACCOUNT_AT_AGENT,
     ACCOUNT_AT_GLOBAL,
     BANK_ACCOUNTS,

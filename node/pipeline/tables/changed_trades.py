@@ -7,14 +7,14 @@ from typing import Final, NamedTuple
 from pydantic import TypeAdapter
 
 from canonical.journal.stances import Stance, StanceKind
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER
-from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.changes.row_versions import read_version
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, EARLIER
+from node.pipeline.tables.columns.meanings import ALLOCATION_ID, PRICE, QUANTITY
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, NEW
 from node.pipeline.tables.link_file import MAY_REVERSE, LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID, PRICE, QUANTITY
-from node.pipeline.tables.row_versions import read_version
-from node.pipeline.tables.rows import Row
-from node.pipeline.tables.short_rows import is_zero
-from node.pipeline.tables.unread import AMEND, CANCEL, NEW
+from node.pipeline.tables.rows.drafts import Draft
+from node.pipeline.tables.rows.rows import Row
+from node.pipeline.tables.rows.short_rows import is_zero
 
 CHANGED_TRADES: Final = "@changed"
 """The echo key of rejected rows' stances."""

@@ -15,12 +15,12 @@ from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.non_trade_rows import parse_row_count
 from adapters.formats.delimited.table import RowKind, Table, has_total_label, texts_of
 from canonical.problems import shortened
-from node.pipeline.tables.contract import load_contract
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import list_headings
-from node.pipeline.tables.notes import Note, mask_numbers, read_notes
-from node.pipeline.tables.sheets import SHEET_COLUMN
-from node.pipeline.tables.source import TableSource
+from node.pipeline.tables.base.contract import load_contract
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.columns.layout import list_headings
+from node.pipeline.tables.columns.notes import Note, mask_numbers, read_notes
+from node.pipeline.tables.columns.sheets import SHEET_COLUMN
+from node.pipeline.tables.columns.source import TableSource
 
 _NO_TRADES: Final = re.compile(
     r"(?i)\W*(?:no (?:trades?|records?|rows?|data|transactions?|activity|results?)\b[a-z ]*|nil"

@@ -18,17 +18,15 @@ from adapters.mapping.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
-from node.pipeline.tables import declarations
-from node.pipeline.tables.blotter import read_blotter_table
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
-from node.pipeline.tables.contract import TableContract, load_contract
-from node.pipeline.tables.documents.columns import apply_mapping
-from node.pipeline.tables.drafts import KINDS, Draft
-from node.pipeline.tables.faulty_rows import FaultyRows, identifies_deal, list_sure_terms
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import Layout, list_headings
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.contract import TableContract, load_contract
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.blotters.blotter import read_blotter_table
+from node.pipeline.tables.columns import declarations
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY, is_bic, is_lei
+from node.pipeline.tables.columns.layout import Layout, list_headings
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     FIELDS,
     IGNORED,
@@ -39,11 +37,13 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     VERSION,
 )
-from node.pipeline.tables.questions import Question, Scope
+from node.pipeline.tables.columns.sheets import SHEET_COLUMN, locate_line
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, NEW
+from node.pipeline.tables.documents.columns import apply_mapping
 from node.pipeline.tables.reader import TableTrades, read_trades
-from node.pipeline.tables.sheets import SHEET_COLUMN, locate_line
+from node.pipeline.tables.rows.drafts import KINDS, Draft
+from node.pipeline.tables.rows.faulty_rows import FaultyRows, identifies_deal, list_sure_terms
 from node.pipeline.tables.standing_answers import OF_ONE_FILE, StandingAnswers, locate_column
-from node.pipeline.tables.unread import AMEND, CANCEL, NEW
 from node.pipeline.terms.code_lookup import try_validate
 
 _NEEDED: Final = (REFERENCE, ACTION, COUNTERPARTY, TRADE_DATE, SIDE, SECURITY, PRICE, ACCOUNT, QUANTITY)

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
-from node.pipeline.tables.column_guess import format_examples
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.columns.column_guess import format_examples
+from node.pipeline.tables.columns.meanings import name_field
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import name_field
-from node.pipeline.tables.questions import Question, Scope
 from node.pipeline.tables.standing_answers import OF_ONE_FILE, locate_column
 
 

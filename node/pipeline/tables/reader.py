@@ -10,30 +10,30 @@ from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.table import Table, find_table
 from adapters.formats.delimited.workbook import upgrade_xls
 from canonical.problems import Problem, shortened
-from node.pipeline.tables.documents.flatten import flatten_documents
-from node.pipeline.tables.drafts import Draft, build_drafts
-from node.pipeline.tables.empty_files import check_empty_table, is_empty_document
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import RowIdentity, identify_drafts
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.limits import (
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.limits import (
     BYTES_MAX,
     LINK_BYTES_MAX,
     LINK_UNPACKED_BYTES_MAX,
     ROWS_MAX,
     UNPACKED_BYTES_MAX,
 )
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.other_rows import mark_other_rows
-from node.pipeline.tables.row_groups import join_block_rows
-from node.pipeline.tables.row_versions import check_versions, list_overtaken_lines
-from node.pipeline.tables.rows import RowReader
-from node.pipeline.tables.selection import Selection, select_rows
-from node.pipeline.tables.sheets import join_sheets
-from node.pipeline.tables.short_rows import include_short_rows
-from node.pipeline.tables.source import TableSource
-from node.pipeline.tables.totals import check_totals
-from node.pipeline.tables.unread import ask_about_comments
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.changes.identity import RowIdentity, identify_drafts
+from node.pipeline.tables.changes.row_versions import check_versions, list_overtaken_lines
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.sheets import join_sheets
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.columns.unread import ask_about_comments
+from node.pipeline.tables.documents.flatten import flatten_documents
+from node.pipeline.tables.empty_files import check_empty_table, is_empty_document
+from node.pipeline.tables.rows.drafts import Draft, build_drafts
+from node.pipeline.tables.rows.other_rows import mark_other_rows
+from node.pipeline.tables.rows.row_groups import join_block_rows
+from node.pipeline.tables.rows.rows import RowReader
+from node.pipeline.tables.rows.selection import Selection, select_rows
+from node.pipeline.tables.rows.short_rows import include_short_rows
+from node.pipeline.tables.rows.totals import check_totals
 
 _OTHER_ROWS_MAX = 200  # titles, headers, totals and notes
 

@@ -7,11 +7,9 @@ from typing import Any, Final
 
 from canonical.identifiers import LinkKind
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, add_up, keep_values
-from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
-from node.pipeline.tables.drafts import KINDS, Draft
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     ALLOCATION_ID,
     BLOCK_QUANTITY,
@@ -26,7 +24,9 @@ from node.pipeline.tables.meanings import (
     SIDE,
     TRADE_DATE,
 )
-from node.pipeline.tables.rows import Row
+from node.pipeline.tables.link_file import LinkFile
+from node.pipeline.tables.rows.drafts import KINDS, Draft
+from node.pipeline.tables.rows.rows import Row
 
 _DISPUTABLE: Final = {SETTLEMENT_DATE: "settlement_date", GROSS: "gross", NET: "net"}
 

@@ -7,11 +7,11 @@ from typing import Final
 
 from typing_extensions import override
 
-from node.pipeline.tables.action_codes import is_plain_action
-from node.pipeline.tables.layout import BLOCK_ACCOUNT
-from node.pipeline.tables.meanings import IGNORED, REPEATABLE
-from node.pipeline.tables.questions import Question, Questionnaire, Scope
-from node.pipeline.tables.unread import SEND
+from node.pipeline.tables.base.questions import Question, Questionnaire, Scope
+from node.pipeline.tables.columns.action_codes import is_plain_action
+from node.pipeline.tables.columns.layout import BLOCK_ACCOUNT
+from node.pipeline.tables.columns.meanings import IGNORED, REPEATABLE
+from node.pipeline.tables.columns.unread import SEND
 
 AS_PROPOSED: Final = "proposed"
 """The answer that accepts what each file suggests, such as the only date in its title."""

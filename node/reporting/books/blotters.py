@@ -13,21 +13,21 @@ from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.blotter_folder import READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers
-from node.pipeline.tables.blotter import BlotterTable
-from node.pipeline.tables.blotter_gaps import PAGE_MISSING, ROW_TRUNCATED
-from node.pipeline.tables.book_rows import BookBlock, BookRow, EndedRow
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import Layout, list_headings
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.blotters.blotter import BlotterTable
+from node.pipeline.tables.blotters.blotter_gaps import PAGE_MISSING, ROW_TRUNCATED
+from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow, EndedRow
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, EARLIER, SECURITY
+from node.pipeline.tables.columns.layout import Layout, list_headings
+from node.pipeline.tables.columns.meanings import ACCOUNT, REFERENCE, TRADE_DATE, is_quantity
+from node.pipeline.tables.columns.unread import AMEND, CANCEL
 from node.pipeline.tables.link_file import (
     MAY_REVERSE,
     LinkFile,
     build_finding_problem,
     describe_cell,
 )
-from node.pipeline.tables.meanings import ACCOUNT, REFERENCE, TRADE_DATE, is_quantity
 from node.pipeline.tables.standing_answers import StandingAnswers
-from node.pipeline.tables.unread import AMEND, CANCEL
 from node.reporting.breaks.book_models import BlotterSummary, UnreadRow
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader

@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from canonical.amounts import plain
-from node.pipeline.tables.book_rows import BookRow
+from node.pipeline.tables.blotters.book_rows import BookRow
 from node.reporting.books.figures import (
     FigureMismatch,
     TradedShare,

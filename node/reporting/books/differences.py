@@ -8,7 +8,7 @@ from typing import Final
 from canonical.amounts import plain, total
 from canonical.currencies import MINOR_UNITS
 from canonical.trade import Side
-from node.pipeline.tables.book_rows import BookBlock, BookRow
+from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.reporting.books.comparison import FundMismatch
 from node.reporting.breaks.book_models import (
     BookDifference,

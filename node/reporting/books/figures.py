@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from canonical.amounts import plain, total
 from canonical.currencies import MINOR_UNITS
 from canonical.journal.assignment import ROUNDING_UNITS
-from node.pipeline.tables.book_rows import BookRow
+from node.pipeline.tables.blotters.book_rows import BookRow
 from node.reporting.breaks.book_models import BookDifferenceKind as Kind
 from node.reporting.breaks.book_models import TradeLineState
 

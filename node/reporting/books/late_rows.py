@@ -18,7 +18,7 @@ a blotter clears no possible duplicate until its whole date is sent again:
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Sequence
 
-from node.pipeline.tables.book_rows import BookRow, EndedRow
+from node.pipeline.tables.blotters.book_rows import BookRow, EndedRow
 from node.reporting.books.blotters import Blotter
 
 

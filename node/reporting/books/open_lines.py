@@ -12,7 +12,7 @@ from typing import Final
 
 from canonical.amounts import total
 from canonical.message import Kind, Role
-from node.pipeline.tables.book_rows import BookRow
+from node.pipeline.tables.blotters.book_rows import BookRow
 from node.pipeline.trade_view.statements import SaidLine, SaidOfTrade, list_statements
 from node.reporting.books.figures import sum_gross, sum_quantities
 

@@ -12,7 +12,7 @@ from datetime import date
 from decimal import Decimal
 from typing import Final, NamedTuple
 
-from node.pipeline.tables.book_rows import BookRow
+from node.pipeline.tables.blotters.book_rows import BookRow
 from node.reporting.books.figures import (
     PRICE_ROUNDING_MAX,
     TradedShare,

@@ -18,8 +18,8 @@ from pydantic import ValidationError
 from canonical.release.finding import DUPLICATE
 from node.core.rules.document import RulesDocument
 from node.pipeline.clients.blotter_folder import DRAFT, FOLDER, READ, UNREAD, BlotterFolder, BlotterOrigin
-from node.pipeline.tables.book_rows import BookBlock, BookRow
-from node.pipeline.tables.findings import Finding
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.pipeline.tables.link_file import build_finding_problem
 from node.pipeline.trade_notes.clearance import find_trade, list_open_requests
 from node.pipeline.trade_view.own_terms import ARE_AGREED, role_in

@@ -22,7 +22,7 @@ from node.core.store.outcome_table import list_dates_and_isins
 from node.pipeline.settlement.decisions import is_uncancelled
 from node.pipeline.settlement.fund_status import is_live_or_settled
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.tables.book_rows import BookBlock, BookRow
+from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot
 from node.pipeline.trade_view.trade_summary import TradeSummary, TradeView, read_named_trades

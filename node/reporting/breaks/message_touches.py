@@ -23,7 +23,7 @@ from node.pipeline.clients.orders import NOT_AN_ORDER
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.message_state import CANCELS, REPLACES
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
 from node.pipeline.tables.standing_answers import QUESTION_CODES
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.trade_view.trade_ids import find_halves

@@ -5,7 +5,7 @@ from datetime import date
 from itertools import chain
 from typing import NamedTuple
 
-from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.trade_view.dry_run import try_messages
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.available_actions import AvailableActions, would_reopen

@@ -13,8 +13,8 @@ from adapters.clock import current_time
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.blotter_folder import DRAFT, READ, BlotterFolder, BlotterOrigin
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.limits import LINK_BYTES_MAX, LINK_ROWS_MAX
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.limits import LINK_BYTES_MAX, LINK_ROWS_MAX
 from node.reporting.books.book_items import PATH
 from node.reporting.books.results import load_result
 from node.reporting.breaks.book_models import BookDifference

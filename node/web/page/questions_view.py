@@ -19,9 +19,9 @@ from node.pipeline.clients.table_answers import (
 )
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.preview.models import add_by_currency
-from node.pipeline.tables.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
-from node.pipeline.tables.meanings import PRICE, REFERENCE, SIDE, TRADE_DATE
-from node.pipeline.tables.questions import Question
+from node.pipeline.tables.base.questions import Question
+from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.columns.meanings import PRICE, REFERENCE, SIDE, TRADE_DATE
 from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

@@ -9,7 +9,7 @@ from typing import Final
 from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.tables.meanings import label_of
+from node.pipeline.tables.columns.meanings import label_of
 from node.reporting.breaks.problem_texts import describe_problem, name_problem_field
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueItem

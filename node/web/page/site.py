@@ -17,7 +17,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_erro
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from adapters.messages import LANGUAGES
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.tables import limits
+from node.pipeline.tables.base import limits
 from node.reporting.books import book_items
 from node.web.api.operation import FIRM_PATH
 from node.web.api.query_worker import UNREADABLE_DAY

@@ -17,11 +17,11 @@ from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.trade_outline import TradeOutline
 from node.pipeline.inbound.restated_deals import read_deal
-from node.pipeline.tables.column_guess import format_examples
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.meanings import IGNORED, QUANTITY_OF, label_of
-from node.pipeline.tables.questions import Question, Scope
-from node.pipeline.tables.summary import FundSummary, Total, UploadedTrade, sum_by_side
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.questions import Question, Scope
+from node.pipeline.tables.base.summary import FundSummary, Total, UploadedTrade, sum_by_side
+from node.pipeline.tables.columns.column_guess import format_examples
+from node.pipeline.tables.columns.meanings import IGNORED, QUANTITY_OF, label_of
 from node.reporting.breaks.japanese_problems import translate_problem
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.problem_texts import describe_problem

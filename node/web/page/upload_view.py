@@ -9,9 +9,9 @@ from typing import Final
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.funds.directory import include_private_funds
-from node.pipeline.tables.limits import BYTES_MAX, ROWS_MAX
-from node.pipeline.tables.meanings import label_of
-from node.pipeline.tables.questions import Scope
+from node.pipeline.tables.base.limits import BYTES_MAX, ROWS_MAX
+from node.pipeline.tables.base.questions import Scope
+from node.pipeline.tables.columns.meanings import label_of
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.guests import ACTING_PATH, load_guests

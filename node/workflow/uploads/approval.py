@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.pipeline.clients.stored_upload import unpack_upload
-from node.pipeline.tables.limits import BYTES_MAX
+from node.pipeline.tables.base.limits import BYTES_MAX
 from node.pipeline.trade_notes.user_action import (
     UserAction,
     UserActionKind,

@@ -6,14 +6,14 @@ from typing import Final
 
 from adapters.formats.delimited.table import Table
 from node.pipeline.clients.blotter_folder import DRAFT, BlotterFolder, BlotterOrigin
-from node.pipeline.tables.blotter import read_blotter_table
-from node.pipeline.tables.contract import TableContract
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.limits import LINK_ROWS_MAX
-from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.base.contract import TableContract
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.blotters.blotter import read_blotter_table
+from node.pipeline.tables.columns.layout import Layout
 from node.pipeline.tables.reader import read_table
+from node.pipeline.tables.rows.drafts import Draft
 from node.reporting.books.blotters import Blotter, build_blotter
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.preview import Preview, Upload

@@ -27,23 +27,23 @@ from node.pipeline.inbound.register.upload_namer import UploadNamer
 from node.pipeline.inbound.steps.rewrite_types import Doubt, RewriteContext
 from node.pipeline.inbound.steps.rewrites import apply_rewrites
 from node.pipeline.ssis.ssi import has_ssis
-from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.earlier_trades import (
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.questions import Question, Scope, options_of
+from node.pipeline.tables.base.summary import UploadedTrade, summarise
+from node.pipeline.tables.changes.earlier_trades import (
     Verdict,
     build_cancellation,
     build_version,
     judge_rows,
 )
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import RowIdentity
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.questions import Question, Scope, options_of
-from node.pipeline.tables.sent_trades import SentTrade, SentTrades
-from node.pipeline.tables.summary import UploadedTrade, summarise
-from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import CANCEL, SKIP
-from node.pipeline.tables.verdicts import Fit, Relation
+from node.pipeline.tables.changes.identity import RowIdentity
+from node.pipeline.tables.changes.sent_trades import SentTrade, SentTrades
+from node.pipeline.tables.changes.trade_figures import TradeFigures
+from node.pipeline.tables.changes.verdicts import Fit, Relation
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.unread import CANCEL, SKIP
+from node.pipeline.tables.rows.drafts import Draft
 from node.pipeline.terms.upload_defaults import generate_reference
 from node.reporting.inspection.store_reader import StoreReader
 

@@ -45,10 +45,10 @@ from node.pipeline.inbound.corrected_trades import CorrectedTrades, find_repeate
 from node.pipeline.inbound.failed_messages import read_references
 from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers, read_answers, split_answers
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.keyed_rows import KEYED_ROWS
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS
+from node.pipeline.tables.columns.meanings import REFERENCE
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import REFERENCE
+from node.pipeline.tables.rows.drafts import Draft
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.reporting.breaks.continued_rejections import (
     list_continuations,

@@ -18,7 +18,7 @@ from node.pipeline.clients.message_parser import (
     decode_with_sources,
 )
 from node.pipeline.tables.answered_file import attach_answers, split_answers
-from node.pipeline.tables.identity import IDENTITY
+from node.pipeline.tables.changes.identity import IDENTITY
 from node.workflow.uploads.rejected_cells import RejectedCell
 
 _FINGERPRINTS: Final = (CONTENT, STAMP, IDENTITY)  # these change with any text, even one that is not read

@@ -7,14 +7,14 @@ from typing import NamedTuple
 from canonical.identifiers import Party
 from canonical.message import Cancellation, Message, Role
 from node.pipeline.history.references import resolve_sent
-from node.pipeline.tables.column_guess import ACTION, SECURITY
-from node.pipeline.tables.drafts import Draft
+from node.pipeline.tables.changes.sent_blocks import SentBlock, find_blocks
+from node.pipeline.tables.changes.sent_trades import SentTrades
+from node.pipeline.tables.changes.trade_figures import TradeFigures
+from node.pipeline.tables.columns.column_guess import ACTION, SECURITY
+from node.pipeline.tables.columns.meanings import ALLOCATION_ID, REFERENCE, TRADE_DATE
+from node.pipeline.tables.columns.unread import AMEND, CANCEL, NEW
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID, REFERENCE, TRADE_DATE
-from node.pipeline.tables.sent_blocks import SentBlock, find_blocks
-from node.pipeline.tables.sent_trades import SentTrades
-from node.pipeline.tables.trade_figures import TradeFigures
-from node.pipeline.tables.unread import AMEND, CANCEL, NEW
+from node.pipeline.tables.rows.drafts import Draft
 
 
 class LastVersion(NamedTuple):

@@ -15,7 +15,7 @@ from node.pipeline.clients.table_answers import (
     merge_answers,
 )
 from node.pipeline.clients.table_client import TableClient
-from node.pipeline.tables.questions import Question
+from node.pipeline.tables.base.questions import Question
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.stopped_files import StoppedFile, StoppedFiles
 

@@ -4,7 +4,7 @@ import csv
 from io import StringIO
 from typing import Final
 
-from node.pipeline.tables.limits import BYTES_MAX
+from node.pipeline.tables.base.limits import BYTES_MAX
 from node.workflow.uploads.preview import Upload
 
 NAME: Final = "typed.csv"

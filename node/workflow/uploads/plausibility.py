@@ -9,9 +9,9 @@ from typing import Final
 
 from canonical.amounts import plain
 from canonical.message import Message, Role
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.summary import UploadedTrade
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.base.summary import UploadedTrade
 from node.reporting.breaks.signed_tariff import list_stated_departures
 from node.reporting.breaks.values import format_value
 from node.reporting.inspection.store_reader import StoreReader

@@ -13,10 +13,10 @@ from canonical.rules import Rules
 from canonical.settlement.annotations import list_parts
 from canonical.trade import Allocation, FundFigures, Terms
 from node.pipeline.clients.permissions import AccessRights
-from node.pipeline.tables import meanings
-from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
-from node.pipeline.tables.layout import TAX_ADDED
-from node.pipeline.tables.questions import Questionnaire, Scope
+from node.pipeline.tables.base.questions import Questionnaire, Scope
+from node.pipeline.tables.columns import meanings
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.columns.layout import TAX_ADDED
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.amounts import recalculate
 from node.workflow.trade_actions.bulk import find_own_trade

@@ -16,12 +16,12 @@ from adapters.formats.delimited.table import Table
 from canonical.encoding import canonical_bytes
 from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.questions import Question, Questionnaire, Scope
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.base.questions import Question, Questionnaire, Scope
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.units import PERCENT
 from node.pipeline.tables.reader import read_table, read_trades
-from node.pipeline.tables.units import PERCENT
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.changes import ChangeFinder, Outcome, PreviewedTrade
 from node.workflow.uploads.saved_layouts import LayoutFolder

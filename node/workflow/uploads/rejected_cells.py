@@ -23,10 +23,10 @@ from canonical.message import CLASSES
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import find_mapping
-from node.pipeline.tables import meanings
-from node.pipeline.tables.column_guess import ACTION, EARLIER
+from node.pipeline.tables.columns import meanings
+from node.pipeline.tables.columns.column_guess import ACTION, EARLIER
+from node.pipeline.tables.columns.sheets import locate_line
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.sheets import locate_line
 
 _FIELDS: Final = frozenset(name for layout in CLASSES.values() for name in layout.model_fields)
 _OF_TRADE: Final = ("terms", "block", "allocations", "funds", "account", "broker", "investor", "links")

@@ -40,7 +40,7 @@ from node.pipeline.history.trade_outline import TradeOutline, load_outlines
 from node.pipeline.inbound.failed_messages import RejectedSource, is_superseded, read_one_by_one
 from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code, list_accounts
-from node.pipeline.tables.keyed_rows import KEYED_ROWS
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.message_touches import classify_problems

@@ -10,7 +10,7 @@ import structlog
 from pydantic import BaseModel, ValidationError
 
 from node.core.base.private_file import write_private
-from node.pipeline.tables.questions import Option, Questionnaire, Scope
+from node.pipeline.tables.base.questions import Option, Questionnaire, Scope
 
 FOLDER: Final = "layouts"
 RESET_ACTION: Final = "layout_reset"

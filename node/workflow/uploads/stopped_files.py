@@ -32,16 +32,16 @@ from node.pipeline.history.same_trade import may_be_among
 from node.pipeline.history.trade_outline import TradeOutline
 from node.pipeline.inbound.restated_deals import LaterDeals, read_table_deal
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers, split_answers
-from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.keyed_rows import list_unnumbered_keys
+from node.pipeline.tables.base.questions import Question
+from node.pipeline.tables.changes.keyed_rows import list_unnumbered_keys
+from node.pipeline.tables.changes.sent_trades import SentTrades
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.columns.meanings import ALLOCATION_ID
+from node.pipeline.tables.columns.unread import NEW
 from node.pipeline.tables.link_file import LinkFile
-from node.pipeline.tables.meanings import ALLOCATION_ID
 from node.pipeline.tables.open_questions import list_open_questions
-from node.pipeline.tables.questions import Question
-from node.pipeline.tables.sent_trades import SentTrades
+from node.pipeline.tables.rows.drafts import Draft
 from node.pipeline.tables.standing_answers import QUESTION_CODES
-from node.pipeline.tables.unread import NEW
 from node.reporting.breaks.continued_rejections import build_continuation_prefix, find_correction
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.rejections import build_rejection_key

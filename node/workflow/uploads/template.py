@@ -7,10 +7,10 @@ from typing import Any, Final
 from adapters.formats.delimited.table import column_letter
 from canonical.message import Role
 from node.consortium.network.network_file import Network
-from node.pipeline.tables.column_guess import COUNTERPARTY, CURRENCY, SECURITY
-from node.pipeline.tables.limits import ROWS_MAX
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.limits import ROWS_MAX
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.tables.columns.meanings import (
     ACCOUNT,
     COMMISSION,
     NET,

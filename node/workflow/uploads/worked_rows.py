@@ -8,10 +8,9 @@ from typing import Final
 from canonical.calculation.arithmetic import EXACT, gross_of
 from canonical.currencies import MINOR_UNITS
 from canonical.rules.rounding import Mode
-from node.pipeline.tables.column_guess import CURRENCY
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.columns.column_guess import CURRENCY
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.meanings import (
     AMOUNTS,
     BLOCK_QUANTITY,
     FACTOR,
@@ -19,7 +18,8 @@ from node.pipeline.tables.meanings import (
     QUANTITY,
     QUANTITY_OF,
 )
-from node.pipeline.tables.units import OF_BLOCK, PERCENT
+from node.pipeline.tables.columns.units import OF_BLOCK, PERCENT
+from node.pipeline.tables.rows.drafts import Draft
 
 _ROWS_MAX: Final = 4
 

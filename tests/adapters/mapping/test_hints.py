@@ -10,7 +10,7 @@ from adapters.formats.delimited.hints import (
     strip_hints,
 )
 from adapters.layout import SampleColumn
-from node.pipeline.tables.column_guess import guess_columns
+from node.pipeline.tables.columns.column_guess import guess_columns
 
 TEXTS = {
     FigureHints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|"

@@ -14,11 +14,11 @@ from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.sample_source import detect_source
 from node.onboarding.new_client.table_mapping import render_table_mapping
 from node.onboarding.new_client.table_survey import TableSample
-from node.pipeline.tables.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.limits import LINK_ROWS_MAX
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.columns.source import TableSource
 from node.pipeline.tables.link_file import LinkFile, build_finding_problem
-from node.pipeline.tables.master_data import MasterDataLookup
 from node.pipeline.tables.reader import read_table
-from node.pipeline.tables.source import TableSource
 from node.reporting.inspection.store_reader import load_current_state
 from scenes.messages.table_links import MANAGER
 from scenes.nodes.running_node import yakujo

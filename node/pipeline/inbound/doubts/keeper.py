@@ -65,8 +65,8 @@ from node.pipeline.inbound.register.register import ReferenceRegister
 from node.pipeline.inbound.steps.execution_reports import ExecutionIntake
 from node.pipeline.inbound.steps.seen_versions import is_below_rejected
 from node.pipeline.tables.changed_trades import load_versions
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import STATED_KEYS
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.keyed_rows import STATED_KEYS
 from node.pipeline.trade_notes.doubt_records import (
     KEPT_DAYS,
     DoubtRecord,

@@ -23,9 +23,9 @@ from node.pipeline.history.trade_outline import TradeOutline, load_outlines
 from node.pipeline.inbound.register.claims import Claim
 from node.pipeline.inbound.steps.seen_versions import is_outdated
 from node.pipeline.tables.changed_trades import CHANGED_TRADES, load_changes, load_versions
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows
-from node.pipeline.tables.verdicts import Mark
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS, KeyedRows
+from node.pipeline.tables.changes.verdicts import Mark
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 _OUTDATED: Final = frozenset(

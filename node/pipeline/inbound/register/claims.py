@@ -10,7 +10,7 @@ from canonical.message import Kind, Message, Role
 from node.consortium.network.network_file import Institution
 from node.pipeline.history.dated_names import remove_date
 from node.pipeline.history.trade_outline import OutlinedFund, TradeOutline, list_entries, read_outline
-from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.changes.trade_figures import TradeFigures
 
 BLOCK_LINKS: Final = (LinkKind.INVESTOR_BLOCK, LinkKind.BROKER_BLOCK, LinkKind.COMMON)
 """The links that name one trade. Matching tells recurring order and execution numbers apart by itself."""

@@ -21,9 +21,9 @@ from node.pipeline.history.trade_outline import TradeOutline, echo_outlines, loa
 from node.pipeline.inbound.register.claims import BLOCK_LINKS
 from node.pipeline.inbound.register.message_namer import Names
 from node.pipeline.tables.changed_trades import rename_changes
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import CITING_ROW, KEYED_ROWS, KeyedRows
-from node.pipeline.tables.trade_figures import TradeFigures
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.keyed_rows import CITING_ROW, KEYED_ROWS, KeyedRows
+from node.pipeline.tables.changes.trade_figures import TradeFigures
 
 
 def rename_submission(ready: ParsedSubmission, names: Names) -> ParsedSubmission:

@@ -58,10 +58,10 @@ from node.pipeline.inbound.steps.rewrite_types import Doubt
 from node.pipeline.inbound.steps.traits import may_reuse_reference
 from node.pipeline.inbound.stored_sources import ReadItem
 from node.pipeline.tables.changed_trades import CHANGED_TRADES, load_changes
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
-from node.pipeline.tables.keyed_rows import KEYED_ROWS, KeyedRows
-from node.pipeline.tables.unread import NEW
-from node.pipeline.tables.verdicts import Mark
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS, KeyedRows
+from node.pipeline.tables.changes.verdicts import Mark
+from node.pipeline.tables.columns.unread import NEW
 
 _LISTED_MAX: Final = 5
 _WITH_FUNDS: Final = frozenset(("broker", "investor", "allocations", "funds"))

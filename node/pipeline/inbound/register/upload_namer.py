@@ -22,10 +22,10 @@ from node.pipeline.inbound.register.holders import HolderReader
 from node.pipeline.inbound.register.ledger_names import rename_message, rename_rows
 from node.pipeline.inbound.register.message_namer import MessageNamer, Names
 from node.pipeline.inbound.register.register import build_doubt, with_rows
-from node.pipeline.tables.column_guess import COUNTERPARTY
-from node.pipeline.tables.drafts import Draft
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.changes.identity import IDENTITY, RowIdentity
+from node.pipeline.tables.columns.column_guess import COUNTERPARTY
+from node.pipeline.tables.rows.drafts import Draft
 
 
 class UploadNamer:

@@ -7,7 +7,7 @@ from node.pipeline.inbound.decisions import Action, Intent, requires
 from node.pipeline.inbound.part_records import extract_cancellation
 from node.pipeline.inbound.steps.correction import resolve_target
 from node.pipeline.inbound.steps.rewrite_types import LocalRecord, RewriteContext
-from node.pipeline.tables.identity import IDENTITY
+from node.pipeline.tables.changes.identity import IDENTITY
 
 
 def cancel_unsubmitted(sent: RewriteContext, submission: Submission) -> Submission | LocalRecord:

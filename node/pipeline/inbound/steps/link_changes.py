@@ -42,20 +42,20 @@ from node.pipeline.history.received_messages import MessageIdentity, find_accept
 from node.pipeline.history.references import ResolvedReference, State, resolve, resolve_sent
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 from node.pipeline.inbound.steps.seen_versions import SeenVersions
-from node.pipeline.tables.earlier_trades import (
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.base.summary import summarise
+from node.pipeline.tables.changes.earlier_trades import (
     Verdict,
     build_cancellation,
     build_version,
     judge_rows,
 )
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.identity import IDENTITY, SIBLINGS_MAX, FileChange, RowIdentity
+from node.pipeline.tables.changes.identity import IDENTITY, SIBLINGS_MAX, FileChange, RowIdentity
+from node.pipeline.tables.changes.row_versions import describe_lower
+from node.pipeline.tables.changes.sent_trades import SentTrades
+from node.pipeline.tables.changes.verdicts import Fit, Mark, Relation, decide
+from node.pipeline.tables.columns.unread import CANCEL, NEW
 from node.pipeline.tables.link_file import build_finding_problem
-from node.pipeline.tables.row_versions import describe_lower
-from node.pipeline.tables.sent_trades import SentTrades
-from node.pipeline.tables.summary import summarise
-from node.pipeline.tables.unread import CANCEL, NEW
-from node.pipeline.tables.verdicts import Fit, Mark, Relation, decide
 
 _UNSUBMITTED: Final = (State.REJECTED, State.CANCELLED, State.REPLACED)
 _BOOKINGS: Final = (Relation.NEW, Relation.RESEMBLES, Relation.REBOOKS, Relation.REVIVES)

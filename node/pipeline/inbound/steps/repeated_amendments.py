@@ -12,8 +12,8 @@ from canonical.message import Role
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.pipeline.history.versions import find_own_versions
-from node.pipeline.tables.outdated_versions import is_outdated
-from node.pipeline.tables.summary import summarise
+from node.pipeline.tables.base.summary import summarise
+from node.pipeline.tables.changes.outdated_versions import is_outdated
 
 
 def check_repeated_amendment(connection: sqlite3.Connection, submission: Submission) -> Submission | Problem:

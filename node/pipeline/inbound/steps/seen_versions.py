@@ -17,7 +17,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.history.references import resolve
 from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage
 from node.pipeline.tables.changed_trades import StatedVersion, load_versions
-from node.pipeline.tables.drafts import KINDS
+from node.pipeline.tables.rows.drafts import KINDS
 
 
 @dataclass(frozen=True)

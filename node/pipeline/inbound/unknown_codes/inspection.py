@@ -28,7 +28,7 @@ from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
 from node.pipeline.inbound.steps.execution_reports import find_unknown_security
-from node.pipeline.tables.keyed_rows import list_unnumbered_keys
+from node.pipeline.tables.changes.keyed_rows import list_unnumbered_keys
 from node.pipeline.terms.code_lookup import try_validate
 
 TradeItem = ParsedSubmission | DirectReply | UnresolvedMessage

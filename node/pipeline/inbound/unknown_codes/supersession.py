@@ -24,7 +24,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     may_share_counterparty,
 )
 from node.pipeline.tables.answered_file import read_answers
-from node.pipeline.tables.keyed_rows import CITING_ROW, covers_rows
+from node.pipeline.tables.changes.keyed_rows import CITING_ROW, covers_rows
 
 
 def resolve_for(connection: sqlite3.Connection, one: WaitingMessage, reference: str) -> ResolvedReference:

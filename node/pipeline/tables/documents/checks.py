@@ -13,9 +13,9 @@ from adapters.formats.delimited.cell_values import is_blank, read_number
 from adapters.formats.delimited.grid_cells import GridRow, ValueScope
 from canonical.amounts import total
 from canonical.problems import shortened
-from node.pipeline.tables.findings import Finding
-from node.pipeline.tables.layout import Layout
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.base.findings import Finding
+from node.pipeline.tables.columns.layout import Layout
+from node.pipeline.tables.columns.meanings import (
     AMOUNTS,
     CHARGES,
     FEES,
@@ -25,7 +25,7 @@ from node.pipeline.tables.meanings import (
     REMARKS,
     SETTLEMENT_AMOUNT,
 )
-from node.pipeline.tables.units import OF_BLOCK, PER_TRADE
+from node.pipeline.tables.columns.units import OF_BLOCK, PER_TRADE
 
 FundAmounts = tuple[GridRow, Mapping[str, Decimal], Decimal]
 """A fund's row, its amounts by meaning, and the minor unit by which its rounding may move a total."""

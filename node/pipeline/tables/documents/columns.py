@@ -17,8 +17,7 @@ from adapters.formats.delimited.table import RowKind, Table
 from adapters.mapping.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.problems import Rule, shortened
-from node.pipeline.tables.documents.flatten import RECORD_COLUMN
-from node.pipeline.tables.meanings import (
+from node.pipeline.tables.columns.meanings import (
     AMOUNTS,
     CHARGES,
     COMMISSION,
@@ -33,6 +32,7 @@ from node.pipeline.tables.meanings import (
     TRADE_DATE,
     is_numeric,
 )
+from node.pipeline.tables.documents.flatten import RECORD_COLUMN
 
 _OF_BLOCK: Final = re.compile(r"^(?:total|block) | total$")
 

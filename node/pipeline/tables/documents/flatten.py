@@ -23,16 +23,16 @@ from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.table import RowKind, Table
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule, shortened
-from node.pipeline.tables.documents.coded_lists import find_code_name
-from node.pipeline.tables.documents.labels import label_paths, names_change
-from node.pipeline.tables.limits import (
+from node.pipeline.tables.base.limits import (
     DOCUMENT_CELLS_MAX,
     DOCUMENT_PATHS_MAX,
     PATH_CHARACTERS_MAX,
     VALUE_CHARACTERS_MAX,
 )
-from node.pipeline.tables.sheets import DocumentLine
-from node.pipeline.tables.source import TableSource
+from node.pipeline.tables.columns.sheets import DocumentLine
+from node.pipeline.tables.columns.source import TableSource
+from node.pipeline.tables.documents.coded_lists import find_code_name
+from node.pipeline.tables.documents.labels import label_paths, names_change
 
 RECORD_COLUMN: Final = "(record)"
 """The heading of the first column, which has the name of each row's record."""

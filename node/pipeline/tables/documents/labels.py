@@ -25,8 +25,8 @@ from adapters.formats.delimited.hints import (
     find_status_word,
     is_status_name,
 )
+from node.pipeline.tables.columns.meanings import ACCOUNT, AMOUNTS, QUANTITY, REFERENCE
 from node.pipeline.tables.documents.coded_lists import CHARGE_WORDS
-from node.pipeline.tables.meanings import ACCOUNT, AMOUNTS, QUANTITY, REFERENCE
 
 _AMOUNT: Final = "value val amount content chargevalue chargeamount feevalue feeamount"
 _OWN_VALUE: Final = f"{_AMOUNT} code id identifier text date bic lei number no"

@@ -13,7 +13,7 @@ from node.onboarding.new_client.old_mappings import migrate_tables
 from node.operations.enrolment.planned_node import PlannedNode
 from node.pipeline.clients.client import clear_mapping_cache
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers
-from node.pipeline.tables.complete_rule import complete_rule
+from node.pipeline.tables.columns.complete_rule import complete_rule
 
 HEADER = "Trade Ref,Action,Fund,Side,Quantity,Commission,Tax,Net Amount,Trader,Code"
 DRAFTED = """[table.columns]

@@ -37,7 +37,7 @@ from node.operations.backup.restore import restore_backup
 from node.operations.backup.vault import Vault, decrypt_vault_key, read_vault_header
 from node.operations.securities.importer import ImportOptions, import_securities
 from node.operations.securities.list_reader import SecurityListError
-from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.trade_reader import read_trade
 from node.reporting.inspection.security_names import SecurityNames

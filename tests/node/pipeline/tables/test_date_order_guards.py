@@ -4,7 +4,7 @@ from datetime import date
 
 from scenes.settlement.guard_cases import rows
 
-from node.pipeline.tables.date_orders import list_unlikely_orders
+from node.pipeline.tables.columns.date_orders import list_unlikely_orders
 
 
 @rows(

@@ -8,7 +8,7 @@ from scenes.ledger.adopted_markets import calendars, markets
 from scenes.nodes.network_setup import BROKER, INVESTOR, PLAN, SERVED, founded
 
 from node.consortium.network.network_file import Network
-from node.pipeline.tables.master_data import MasterDataLookup
+from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.pipeline.terms.defaults import ConsistencyChecker
 

@@ -17,7 +17,7 @@ from scenes.stores.store_reader import open_reader
 from scenes.trading.amended_trades import figures, report, state
 
 from node.pipeline.clients.blotter_folder import BlotterFolder
-from node.pipeline.tables.book_rows import BookBlock, BookRow
+from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.reporting.books.comparison import compare_block
 from node.reporting.books.figures import TradedShare
 from node.reporting.books.results import RESULT, parse_result

@@ -25,7 +25,7 @@ from node.pipeline.clients.table_answers import TABLE_ANSWERS, AnswerChange, Tab
 from node.pipeline.guests.records import list_guest_changes
 from node.pipeline.replica.proposal_closer import ProposalCloser
 from node.pipeline.ssis.ssi import list_pending_changes, list_ssis
-from node.pipeline.tables.questions import Option
+from node.pipeline.tables.base.questions import Option
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_proposal
 from node.workflow.action_handlers import ssi_changes
 from node.workflow.action_handlers.audit_records import build_user_action

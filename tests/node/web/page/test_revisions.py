@@ -31,7 +31,7 @@ from scenes.trading.corrected_tariffs import (
 )
 
 from adapters.clock import current_time
-from node.pipeline.tables.sent_trades import SentTrades
+from node.pipeline.tables.changes.sent_trades import SentTrades
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import saved_sheets as saved
 from scenes.nodes.network_setup import BROKER
 
-from node.pipeline.tables.questions import Question
+from node.pipeline.tables.base.questions import Question
 
 SECURITIES = (("7203", "JP3633400001", "Toyota Motor"), ("6758", "JP3435000009", "Sony Group"))
 NAMES = {  # English, Japanese, German, and a firm's own

@@ -17,8 +17,8 @@ from scenes.nodes.network_setup import BROKER, INVESTOR
 from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
 from adapters.clock import current_time
-from node.pipeline.tables.master_data import MasterDataLookup
-from node.pipeline.tables.questions import Question
+from node.pipeline.tables.base.master_data import MasterDataLookup
+from node.pipeline.tables.base.questions import Question
 from node.web.page.renderer import get_translator
 from node.workflow.uploads.plausibility import find_warnings
 from node.workflow.uploads.preview import Preview, Upload, preview_upload

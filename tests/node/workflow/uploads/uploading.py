@@ -18,7 +18,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.store import store
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
-from node.pipeline.tables.questions import Question
+from node.pipeline.tables.base.questions import Question
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe
