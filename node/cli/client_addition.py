@@ -29,7 +29,7 @@ from node.operations.enrolment.request import (
 )
 from node.operations.rehearsal.tariff_files import save_tariffs
 from node.pipeline.funds.directory import FundDirectory
-from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.settlement.details.ssi_gaps import describe_gaps
 from node.pipeline.ssis.ssi import SsiProposal
 from node.reporting.inspection.store_reader import load_current_state
 

@@ -22,7 +22,7 @@ from node.operations.recovery.quarantine_steps import (
     list_open_custodians,
     pair_instructions,
 )
-from node.pipeline.settlement.quarantine import Quarantine, read_quarantine, write_quarantine
+from node.pipeline.settlement.records.quarantine import Quarantine, read_quarantine, write_quarantine
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 
 Users = Annotated[

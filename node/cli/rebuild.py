@@ -21,7 +21,7 @@ from node.operations.recovery.rebuild import (
     propose_generation,
     sign_generation,
 )
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 
 ToPropose = Annotated[
     Path | None,

@@ -26,7 +26,7 @@ from node.operations.firm_move.outdated_backup import list_missing_firms
 from node.operations.proofs.check import join_names
 from node.operations.recovery.generation import nodes_at, read_generation
 from node.operations.recovery.restore import StoreRestoreReport
-from node.pipeline.settlement.quarantine import is_quarantined
+from node.pipeline.settlement.records.quarantine import is_quarantined
 from node.reporting.inspection.mirror_status import read_last_backup
 from node.reporting.inspection.possible_loss import exclude_from_loss, narrow_possible_loss
 from node.reporting.inspection.store_reader import load_current_state

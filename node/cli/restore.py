@@ -29,7 +29,7 @@ from node.operations.recovery.restore import StoreRestoreReport
 from node.operations.recovery.salvage import SalvageReport, TableSalvageReport
 from node.operations.recovery.stream_refill import ArchiveMismatchError, LedgerRewoundError
 from node.pipeline.replica.ledger_head import LedgerHead
-from node.pipeline.settlement.quarantine import is_quarantined
+from node.pipeline.settlement.records.quarantine import is_quarantined
 from node.reporting.inspection.possible_loss import (
     PossibleLoss,
     add_last_block,

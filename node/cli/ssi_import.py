@@ -10,7 +10,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.identity import is_same_person
 from node.operations.governance.act_submission import submit_entries
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.settlement.details.ssi_gaps import describe_gaps
 from node.pipeline.ssis.ssi import SsiProposal, build_ssi_entry, split_details
 from node.pipeline.ssis.ssi_lists import SsiListReader, describe_unsent_numbers
 from node.pipeline.ssis.ssi_merge import SsiFunds

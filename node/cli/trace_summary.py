@@ -25,7 +25,7 @@ from node.cli.trade_texts import name_status
 from node.cli.trades import MARKS, describe_silent_side, format_deal
 from node.core.store.delivery_table import WITHDRAWN
 from node.pipeline.contracts.matching_status import ContractWait
-from node.pipeline.settlement.missing_details import is_missing_detail
+from node.pipeline.settlement.checks.missing_details import is_missing_detail
 from node.reporting.inspection.trace_models import FundSettlement, Trace, TracedDelivery, TracedMessage
 from node.reporting.inspection.trades import TradeRow
 from node.reporting.inspection.user_activity import UserActivity

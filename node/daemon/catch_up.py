@@ -24,7 +24,7 @@ from node.pipeline.publishing.host_state import HostSupersededError
 from node.pipeline.replica.assembly import build_replica
 from node.pipeline.replica.ledger_head import LedgerHead, read_ledger_head
 from node.pipeline.replica.replica import Replica, Watcher
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 
 ReadBlocks = Callable[[int], Iterator[tuple[int, bytes]]]
 """Yields sequence and bytes of the blocks after a sequence."""

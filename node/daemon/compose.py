@@ -94,7 +94,7 @@ from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import (
     ConnectedSessions,

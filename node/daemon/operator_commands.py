@@ -35,7 +35,7 @@ from node.pipeline.contracts.rejected_resends import RejectedResender, RewriteEr
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.obsolete_instructions import confirm_arrival, resend_current
+from node.pipeline.settlement.dispatch.obsolete_instructions import confirm_arrival, resend_current
 from node.reporting.inspection.heartbeat import OperatorAction
 
 READ_AGAIN = "reload"

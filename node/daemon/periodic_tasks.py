@@ -33,9 +33,9 @@ from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.publishing.suspension import list_outdated_nodes, update_suspension_alarms
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.reminders import DeadlineMonitor
-from node.pipeline.settlement.allegements import share_allegements
-from node.pipeline.settlement.silent_custodians import raise_silence_alarms
-from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
+from node.pipeline.settlement.dispatch.silent_custodians import raise_silence_alarms
+from node.pipeline.settlement.recovery.upgrade_review import review_inherited, review_replaced
+from node.pipeline.settlement.status.allegements import share_allegements
 from node.workflow.uploads.storage import delete_expired_uploads, delete_uploads
 
 AGAIN = 0.1  # fraction of the usual interval while reminders are being sent, or work is due

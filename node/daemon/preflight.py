@@ -74,8 +74,8 @@ from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.suspension import iter_causes, list_outdated_nodes
 from node.pipeline.publishing.upgrade_state import read_node_release
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.custodian_coverage import find_coverage_errors
-from node.pipeline.settlement.silent_custodians import reads_statuses
+from node.pipeline.settlement.dispatch.silent_custodians import reads_statuses
+from node.pipeline.settlement.records.custodian_coverage import find_coverage_errors
 from node.pipeline.terms.counterparty_codes import describe_shadowed_firms
 from node.reporting.inspection.market_notices import (
     Departures,

@@ -18,7 +18,7 @@ from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import STORE_FILE, fetch_all
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.ssi_gaps import select_current
+from node.pipeline.settlement.details.ssi_gaps import select_current
 from node.pipeline.ssis.ssi import list_ssis
 
 _EXAMPLES_MAX: Final = 3

@@ -34,8 +34,8 @@ from node.pipeline.replica.failed_entries import (
     retry_ledger_work,
 )
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.dismissals import record_dismissal
-from node.pipeline.settlement.inherited_instructions import keep_instruction
+from node.pipeline.settlement.checks.inherited_instructions import keep_instruction
+from node.pipeline.settlement.dispatch.dismissals import record_dismissal
 
 ITEMS_PER_TRANSACTION = 10  # an item may be all instructions of a block
 

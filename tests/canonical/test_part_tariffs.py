@@ -20,7 +20,7 @@ from scenes.trading.tariff_examples import (
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.rules import Rules
-from node.pipeline.settlement.fund_status import describe_finding
+from node.pipeline.settlement.status.fund_status import describe_finding
 
 AT_4, AT_10, MIXED = [56_935_040, 28_467_520], [56_972_601, 28_486_300], [56_953_820, 28_467_520]
 STATED_AT_4 = ["F1 20000 commission=22764", "F2 10000 commission=11382"]

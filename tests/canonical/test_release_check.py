@@ -17,7 +17,7 @@ from canonical.identifiers import Instrument
 from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
 from canonical.trade import BondTerms, Side
-from node.pipeline.settlement.fund_status import describe_finding
+from node.pipeline.settlement.status.fund_status import describe_finding
 
 TARIFF = "commission.tariffs = [{minimum = 2000, bands = [{rate = 0.001}]}]\n"
 AUTOMATIC = "agreeing = {confirm_by_calculation = true, auto_affirm = true}\n"

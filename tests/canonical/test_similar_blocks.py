@@ -13,7 +13,7 @@ from canonical.contracts.state import Working
 from canonical.result import Result
 from canonical.rules import Rules
 from node.pipeline.history.trade_results import gives_trade_state
-from node.pipeline.settlement.final_results import awaits_trust_bank, is_agreed
+from node.pipeline.settlement.records.final_results import awaits_trust_bank, is_agreed
 
 OTHER = {"broker": "manager", "manager": "broker"}
 BLOCK_LINKS = {"broker": "broker_block", "manager": "investor_block"}

@@ -20,19 +20,19 @@ EXPIRING = (
     (f"{PUBLISHING}/capabilities.py", '"continuing-terms"', "0.12.0"),
     (f"{PUBLISHING}/capabilities.py", '"desk-grants"', "0.12.0"),
     (f"{PUBLISHING}/capabilities.py", '"allegements"', "0.12.0"),
-    ("node/pipeline/settlement/allegements.py", "def share_allegements", "0.12.0"),
+    ("node/pipeline/settlement/status/allegements.py", "def share_allegements", "0.12.0"),
     ("node/core/store/reversal.py", "'suspended/*'", "0.12.0"),
     ("node/operations/upgrade/rollback.py", "It would publish a waiting withdrawal", "0.12.0"),
-    ("node/pipeline/settlement/answered_conflicts.py", "def find_summary_position", "0.12.0"),
+    ("node/pipeline/settlement/records/answered_conflicts.py", "def find_summary_position", "0.12.0"),
     ("node/daemon/trial_checks.py", "def describe_new_defaults", "0.12.0"),
     ("node/daemon/host_monitor.py", "alarm_standby_outdated", "0.12.0"),
-    ("node/pipeline/settlement/dispatch.py", "a provider on release 0.8.0", "0.12.0"),
+    ("node/pipeline/settlement/dispatch/dispatch.py", "a provider on release 0.8.0", "0.12.0"),
 )
 # These name the previous release only for what it has stored, which opens in every later release.
 STORED_DATA = {
     "canonical/journal/acceptance.py",
     "node/core/store/file.py",
-    "node/pipeline/settlement/dispatch_record.py",
+    "node/pipeline/settlement/records/dispatch_record.py",
 }
 
 

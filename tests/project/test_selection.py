@@ -166,7 +166,7 @@ read_texts = cache(read_test_files)
     ("changed", "file"),
     [
         ("node/pipeline/inbound/shared_link.py", "tests/whole/test_shared_custodian.py"),
-        ("node/pipeline/settlement/moved_firms.py", "tests/whole/test_firm_move.py"),
+        ("node/pipeline/settlement/recovery/moved_firms.py", "tests/whole/test_firm_move.py"),
         ("canonical/journal/assignment.py", "tests/node/web/page/test_conflicts.py"),
     ],
 )

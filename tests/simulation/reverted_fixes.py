@@ -9,10 +9,10 @@ from simulation_plan import SimulationPlan
 
 from canonical.settlement.instruction import SettlementInstruction
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.dispatch_reader import DispatchReader
+from node.pipeline.settlement.dispatch.dispatch_reader import DispatchReader
 
-_READER = "node.pipeline.settlement.dispatch_reader.DispatchReader"
-_REVIEW = "node.pipeline.settlement.queued_instructions.QueueReview"
+_READER = "node.pipeline.settlement.dispatch.dispatch_reader.DispatchReader"
+_REVIEW = "node.pipeline.settlement.dispatch.queued_instructions.QueueReview"
 
 
 class RevertedFix(NamedTuple):
@@ -57,7 +57,7 @@ REVERTED_FIXES = {
     ),
     "a restore repeats without a mark": RevertedFix(
         {
-            "node.pipeline.settlement.recovery.is_answered": lambda *_: False,
+            "node.pipeline.settlement.recovery.recovery.is_answered": lambda *_: False,
             "node.pipeline.publishing.publisher.mark_repeated_so_far": lambda _: None,
         },
         SimulationPlan(2, ((), ("restore",))),

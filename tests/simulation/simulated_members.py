@@ -106,7 +106,7 @@ def end_quarantine(host: SimulatedHost) -> None:
     """Confirm all steps of `yakujo node quarantine`, with custodians that have no unknown instruction."""
     # Imported here, because `scripts/compare` also runs this module on releases without a quarantine.
     from node.operations.recovery import quarantine_steps  # noqa: PLC0415 - see above
-    from node.pipeline.settlement import quarantine  # noqa: PLC0415 - see above
+    from node.pipeline.settlement.records import quarantine  # noqa: PLC0415 - see above
 
     if (state := quarantine.read_quarantine(host.folder)) is not None and not state.has_ended:
         steps = {"ssis": state.ssis, "custodian": quarantine_steps.list_open_custodians(host.settings, state)}

@@ -32,8 +32,9 @@ The installed node:
 Each of these questions has one mechanism. Extend it, and add no second one.
 
 What does a depository need of an instruction?
-    Its profile (`profiles`), which a custodian's file can override. node.pipeline.settlement.profile_needs
-    holds the instruction, and node.pipeline.settlement.ssi_gaps tells the SSI's owner once.
+    Its profile (`profiles`), which a custodian's file can override.
+    node.pipeline.settlement.checks.profile_needs holds the instruction, and
+    node.pipeline.settlement.details.ssi_gaps tells the SSI's owner once.
 Have a market's rules moved on?
     `market_drift`, for `check`, `status`, `propose master-data`, `rules try` and the work queue alike.
 """

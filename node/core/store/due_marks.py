@@ -1,4 +1,4 @@
-"""Marks of the settlement work that is due, for node.pipeline.settlement.due_work.
+"""Marks of the settlement work that is due, for node.pipeline.settlement.records.due_work.
 
 They are rows of `setting`, in the order of their rowids. A mark is written in the transaction of its cause,
 and deleted in that of its work, so a crash neither loses nor repeats any.

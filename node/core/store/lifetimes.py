@@ -225,13 +225,13 @@ TABLES: Final = {
     "deed": StoreTable("pipeline.trade_notes.recorder", destroyed=_SEPARATELY, audit=Audit.LEARNED),
     # Settlement.
     "instruction": StoreTable("core.store.instruction_table", archive_key=("rowid",), destroyed=_BY_MESSAGE),
-    "manual_fund": StoreTable("pipeline.settlement.manual_funds", destroyed=_BY_MESSAGE),
-    "hold": StoreTable("pipeline.settlement.holds", destroyed=_BY_MESSAGE),
-    "due_message": StoreTable("pipeline.settlement.due_messages"),
-    "inherited_instruction": StoreTable("pipeline.settlement.inherited_instructions"),
-    "instructing": StoreTable("pipeline.settlement.instructing_range", audit=Audit.LEARNED),
+    "manual_fund": StoreTable("pipeline.settlement.records.manual_funds", destroyed=_BY_MESSAGE),
+    "hold": StoreTable("pipeline.settlement.records.holds", destroyed=_BY_MESSAGE),
+    "due_message": StoreTable("pipeline.settlement.records.due_messages"),
+    "inherited_instruction": StoreTable("pipeline.settlement.checks.inherited_instructions"),
+    "instructing": StoreTable("pipeline.settlement.records.instructing_range", audit=Audit.LEARNED),
     "custodian_answer": StoreTable(
-        "pipeline.settlement.custodian_responses", destroyed=_SEPARATELY, audit=Audit.LEARNED
+        "pipeline.settlement.status.custodian_responses", destroyed=_SEPARATELY, audit=Audit.LEARNED
     ),
 }
 
@@ -260,15 +260,17 @@ SETTINGS: Final = {
     "sealed_days_data_folder": _unsalvaged("core.store.bundle_files", _SET_AT_START),
     "client/": _unsalvaged("pipeline.inbound.client_changes", _SET_AT_START),
     "unapproved details": Setting("pipeline.inbound.steps.unapproved_details", is_local=True),
-    "quarantine": _unsalvaged("pipeline.settlement.quarantine", _SET_AT_START),
+    "quarantine": _unsalvaged("pipeline.settlement.records.quarantine", _SET_AT_START),
     "file rest/": _unsalvaged(
         "pipeline.clients.unapplied_messages", "it only shows the progress of a long file"
     ),
     "file/": _unsalvaged("pipeline.clients.unapplied_messages", "it only shows the progress of a large file"),
     "restoring": _unsalvaged("pipeline.publishing.host_state", _SET_BY_RESTORE),
     "following": _unsalvaged("pipeline.publishing.host_state", "the ledger says which host is active"),
-    "deliveries count since": _unsalvaged("pipeline.settlement.silent_custodians", _SET_BY_RESTORE),
-    "replaced instructions reviewed": _unsalvaged("pipeline.settlement.upgrade_review", _SET_BY_RESTORE),
+    "deliveries count since": _unsalvaged("pipeline.settlement.dispatch.silent_custodians", _SET_BY_RESTORE),
+    "replaced instructions reviewed": _unsalvaged(
+        "pipeline.settlement.recovery.upgrade_review", _SET_BY_RESTORE
+    ),
     "told before": _unsalvaged("pipeline.history.after_restore", _SET_BY_RESTORE),
     "queue review": _unsalvaged("pipeline.history.after_restore", _SET_BY_RESTORE),
     "told again": _unsalvaged("core.store.delivery_table", _SET_BY_RESTORE),
@@ -315,17 +317,17 @@ SETTINGS: Final = {
     "delayed correction/": Setting("pipeline.trade_notes.earlier_holds", destroyed=_SEPARATELY),
     "doubt/": Setting("pipeline.trade_notes.doubt_records", destroyed=_SEPARATELY),
     # Settlement.
-    "allegement/": Setting("pipeline.settlement.allegements", destroyed=_SEPARATELY),
+    "allegement/": Setting("pipeline.settlement.status.allegements", destroyed=_SEPARATELY),
     "due/": Setting("core.store.due_marks"),
-    "held/": Setting("pipeline.settlement.holds"),
-    "contradicted/": Setting("pipeline.settlement.contradictions"),
+    "held/": Setting("pipeline.settlement.records.holds"),
+    "contradicted/": Setting("pipeline.settlement.details.contradictions"),
     "markets without ssi/": Setting("pipeline.ssis.ssi_market", is_local=True),
     "cycle departures": Setting("reporting.inspection.market_notices", is_local=True),
     "in transit/": Setting("core.store.instruction_table"),
-    "withdrawals used": Setting("pipeline.settlement.withdrawals", is_local=True),
+    "withdrawals used": Setting("pipeline.settlement.records.withdrawals", is_local=True),
     "withdrawing/": Setting("core.store.instruction_table", is_local=True),
-    "instructs until/": Setting("pipeline.settlement.instructing_range"),
-    "records dispatches/": Setting("pipeline.settlement.due_messages"),
+    "instructs until/": Setting("pipeline.settlement.records.instructing_range"),
+    "records dispatches/": Setting("pipeline.settlement.records.due_messages"),
 }
 
 

@@ -1,4 +1,4 @@
-"""Read the instructions in a trade's positions, by their index (node.pipeline.settlement.position_check)."""
+"""Read the instructions in a trade's positions, for node.pipeline.settlement.checks.position_check."""
 
 import json
 import sqlite3

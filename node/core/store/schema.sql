@@ -400,7 +400,7 @@ CREATE INDEX IF NOT EXISTS instruction_taken_back ON instruction (taken_back);
 CREATE INDEX IF NOT EXISTS instruction_cancelling ON instruction (institution) WHERE standing = 'cancelling';
 CREATE INDEX IF NOT EXISTS instruction_uncancelled ON instruction (institution, trade) WHERE standing IN ('cancelling', 'kept');
 CREATE INDEX IF NOT EXISTS instruction_incomplete ON instruction (institution, trade) WHERE standing = 'incomplete';
--- Agreed funds that a firm instructs by other means (node.pipeline.settlement.manual_funds). position: of the result.
+-- Agreed funds that a firm instructs by other means (node.pipeline.settlement.records.manual_funds). position: of the result.
 CREATE TABLE IF NOT EXISTS manual_fund (
     position_key TEXT NOT NULL,
     trade TEXT NOT NULL,
@@ -408,7 +408,7 @@ CREATE TABLE IF NOT EXISTS manual_fund (
     position INTEGER NOT NULL,
     PRIMARY KEY (position_key, account, trade)
 ) STRICT;
--- Messages to custodians that are held back (node.pipeline.settlement.holds). awaits_release: by this node, whose
+-- Messages to custodians that are held back (node.pipeline.settlement.records.holds). awaits_release: by this node, whose
 -- firm is `institution`; otherwise the hold is final, or another provider's. basis: the facts that it was decided on.
 CREATE TABLE IF NOT EXISTS hold (
     reference TEXT PRIMARY KEY,
@@ -417,7 +417,7 @@ CREATE TABLE IF NOT EXISTS hold (
     awaits_release INTEGER NOT NULL,
     basis TEXT DEFAULT NULL
 ) STRICT;
--- Messages to custodians that await their dispatch record (node.pipeline.settlement.due_messages).
+-- Messages to custodians that await their dispatch record (node.pipeline.settlement.records.due_messages).
 CREATE TABLE IF NOT EXISTS due_message (
     reference TEXT PRIMARY KEY,
     instruction TEXT NOT NULL,
@@ -425,7 +425,7 @@ CREATE TABLE IF NOT EXISTS due_message (
     sp TEXT NOT NULL,
     may_be_known INTEGER NOT NULL
 ) STRICT;
--- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.inherited_instructions). upto: the position of the last
+-- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.checks.inherited_instructions). upto: the position of the last
 -- result on which that release acted. changes: the fields that differ from the agreed record. kept: by a person's decision.
 CREATE TABLE IF NOT EXISTS inherited_instruction (
     reference TEXT PRIMARY KEY,
@@ -442,7 +442,7 @@ CREATE TABLE IF NOT EXISTS instructing (
     since INTEGER NOT NULL
 ) STRICT;
 -- What custodians have answered. about: the reference of the instruction, or of the message that takes it back.
--- is_manual: see StoredResponse in node.pipeline.settlement.records; NULL in rows of releases up to 0.6.0.
+-- is_manual: see StoredResponse in node.pipeline.settlement.records.records; NULL in rows of releases up to 0.6.0.
 -- part: the answer's place in a pack (node.pipeline.publishing.answer_pack); 0 also if it has its own entry.
 CREATE TABLE IF NOT EXISTS custodian_answer (
     position INTEGER NOT NULL,

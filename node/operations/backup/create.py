@@ -40,7 +40,7 @@ from node.pipeline.clients.blotter_folder import list_blotter_patterns
 from node.pipeline.clients.links import list_state_files
 from node.pipeline.clients.settings_files import files_named_in, named_files
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.settlement.quarantine import QUARANTINE_FILE
+from node.pipeline.settlement.records.quarantine import QUARANTINE_FILE
 from node.reporting.inspection.failed_backups import clear_backup_failure
 from node.reporting.inspection.mirror_status import record_backup
 

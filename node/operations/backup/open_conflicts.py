@@ -13,8 +13,8 @@ from canonical.message import Role
 from node.core.store import journal_table
 from node.core.store.errors import ArchivedDayError
 from node.core.store.journal_table import WatchedDeal
-from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
-from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.records.answered_conflicts import Parties, list_unanswered
 
 
 def list_kept_positions(

@@ -14,7 +14,7 @@ from canonical.settlement.participants import build_side, find_custodian
 from canonical.settlement.standing_details import StandingDetail
 from node.onboarding.new_client.question_file import FirmQuestion, QuestionFile
 from node.pipeline.funds.custodians import BIC_OF_BANK
-from node.pipeline.settlement.ssi_gaps import find_ssi_country
+from node.pipeline.settlement.details.ssi_gaps import find_ssi_country
 
 _EXAMPLES_MAX: Final = 5
 _YES, _FUNDS = "yes", "funds"

@@ -16,7 +16,7 @@ from node.operations.governance.key_grants import load_day_secrets
 from node.pipeline.clients.action_origins import staff_name
 from node.pipeline.clients.people_records import is_people_document
 from node.pipeline.history.waiting_messages import list_waiting
-from node.pipeline.settlement.quarantine import is_in_quarantine
+from node.pipeline.settlement.records.quarantine import is_in_quarantine
 from node.reporting.inspection.store_reader import StoreReader
 
 

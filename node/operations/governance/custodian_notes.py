@@ -46,23 +46,23 @@ from node.pipeline.publishing.capabilities import ALLEGEMENTS, GUEST_HANDOVER, l
 from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.settlement.allegements import list_outstanding
-from node.pipeline.settlement.decisions import build_cancelled
-from node.pipeline.settlement.dispatch_record import describe_past, encode_record
-from node.pipeline.settlement.inherited_instructions import find_inherited
-from node.pipeline.settlement.instructing_range import (
+from node.pipeline.settlement.checks.inherited_instructions import find_inherited
+from node.pipeline.settlement.records.decisions import build_cancelled
+from node.pipeline.settlement.records.dispatch_record import describe_past, encode_record
+from node.pipeline.settlement.records.instructing_range import (
     build_end_entry,
     build_start_entry,
     load_instructing_range,
 )
-from node.pipeline.settlement.notes import (
+from node.pipeline.settlement.records.notes import (
     AllegementNote,
     CustodianResponseNote,
     HandoverInstruction,
     RecordedResponse,
     SettlementNote,
 )
-from node.pipeline.settlement.records import find_instruction, load_responses
+from node.pipeline.settlement.records.records import find_instruction, load_responses
+from node.pipeline.settlement.status.allegements import list_outstanding
 from node.reporting.inspection.store_reader import StoreReader
 
 _INSTRUCTIONS = """

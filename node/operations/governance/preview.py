@@ -10,7 +10,7 @@ from node.consortium.network.act import GovernanceAct
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.base.output_model import OutputModel
 from node.operations.governance.differences import Difference, compare_acts
-from node.pipeline.settlement.records import InstructionRecord
+from node.pipeline.settlement.records.records import InstructionRecord
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import find_impact

@@ -13,8 +13,8 @@ from node.core.store import swift_table
 from node.core.store.instruction_table import is_answered
 from node.core.store.swift_table import SwiftMessage
 from node.pipeline.clients.network_reports import DAMAGED_FILE
-from node.pipeline.settlement.obsolete_instructions import is_obsolete
-from node.pipeline.settlement.records import find_instruction
+from node.pipeline.settlement.dispatch.obsolete_instructions import is_obsolete
+from node.pipeline.settlement.records.records import find_instruction
 
 ALARM_HOURS: Final = 24  # unless a resend or a later report ends it
 ALARMS_PER_CLIENT_MAX: Final = 10

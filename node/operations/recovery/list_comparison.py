@@ -21,8 +21,8 @@ from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.core.base.list_files import FAULTS_MAX
 from node.operations.recovery.custodian_list import REQUIRED_TERMS, ListedInstruction
 from node.pipeline.funds.custodians import find_holders
-from node.pipeline.settlement.holds import HoldReason, list_undismissed
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.records.holds import HoldReason, list_undismissed
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
 
 _LIVE: Final = (Standing.INSTRUCTED, Standing.SETTLED, Standing.KEPT, Standing.CANCELLING)
 _IDENTIFYING: Final = ("ISIN", "direction")

@@ -14,17 +14,17 @@ from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.store.store import Store
 from node.operations.recovery.custodian_list import read_custodian_list
 from node.operations.recovery.list_comparison import compare_list
-from node.pipeline.settlement.dismissals import dismiss_held
-from node.pipeline.settlement.dispatch_record import Addressee
-from node.pipeline.settlement.holds import list_held_messages
-from node.pipeline.settlement.pairing import publish_pairing
-from node.pipeline.settlement.quarantine import (
+from node.pipeline.settlement.dispatch.dismissals import dismiss_held
+from node.pipeline.settlement.dispatch.pairing import publish_pairing
+from node.pipeline.settlement.records.dispatch_record import Addressee
+from node.pipeline.settlement.records.holds import list_held_messages
+from node.pipeline.settlement.records.quarantine import (
     Quarantine,
     read_quarantine,
     store_quarantine,
     write_quarantine,
 )
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
 from node.reporting.inspection.possible_loss import LOSS_FILE, find_last_own_block
 from node.reporting.inspection.store_reader import StoreReader
 

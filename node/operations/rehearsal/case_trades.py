@@ -22,7 +22,7 @@ from node.consortium.securities.trade_market import list_currency_countries
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.assumptions import MADE_UP_FUND
 from node.operations.rehearsal.stand_in import TradeMessage
-from node.pipeline.settlement.ssi_gaps import find_ssi_country, find_ssi_currency, select_current
+from node.pipeline.settlement.details.ssi_gaps import find_ssi_country, find_ssi_currency, select_current
 
 _FRIDAY: Final = 4
 _PRICE, _COMMISSION = Decimal(20), Decimal(10)

@@ -16,7 +16,7 @@ from node.operations.enrolment.tolerance_list import load_tolerances
 from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.rounded_prices import build_price_term
 from node.operations.rehearsal.sample_run import SampleRun
-from node.pipeline.settlement.ssi_gaps import list_ssi_currencies
+from node.pipeline.settlement.details.ssi_gaps import list_ssi_currencies
 from node.reporting.breaks.rule_offers import find_rounding_cure
 from node.reporting.breaks.touch_causes import TouchCause
 

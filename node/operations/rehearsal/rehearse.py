@@ -32,7 +32,7 @@ from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
 from node.operations.rehearsal.stand_in_accounts import describe_missing_accounts, list_funds_without_account
-from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.settlement.details.ssi_gaps import describe_gaps
 from node.reporting.breaks.cures import RULE_CAUSES
 from node.reporting.breaks.relationship_items import list_missing_signatures
 from node.reporting.breaks.touch_causes import TouchCause

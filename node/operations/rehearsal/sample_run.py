@@ -35,7 +35,7 @@ from node.operations.rehearsal.stand_in import (
 )
 from node.operations.rehearsal.trade_names import NamedTrades, name_accepted
 from node.pipeline.history.message_state import find_senders
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.reporting.breaks.cures import (
     RULE_CAUSES,
     describe_cure,

@@ -19,10 +19,10 @@ from node.operations.rehearsal.readiness import Specimen
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.history.message_state import find_senders, store_origins
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.settlement.fund_status import describe_finding, list_settlement_statuses
-from node.pipeline.settlement.holds import BY_HAND
-from node.pipeline.settlement.records import find_instruction
-from node.pipeline.settlement.ssi_enrichment import list_disputes
+from node.pipeline.settlement.details.ssi_enrichment import list_disputes
+from node.pipeline.settlement.records.holds import BY_HAND
+from node.pipeline.settlement.records.records import find_instruction
+from node.pipeline.settlement.status.fund_status import describe_finding, list_settlement_statuses
 from node.pipeline.terms.security_kind import KIND
 from node.reporting.breaks.touch_causes import Touch, TouchCause
 from node.reporting.breaks.touches import list_touches

@@ -8,7 +8,7 @@ from node.operations.rehearsal.assumptions import MADE_UP_FUND, Assumptions
 from node.operations.rehearsal.readiness import join_examples
 from node.operations.rehearsal.sample_run import SampleRun
 from node.operations.rehearsal.stand_in import TradeMessage
-from node.pipeline.settlement.ssi_gaps import select_current
+from node.pipeline.settlement.details.ssi_gaps import select_current
 
 
 def list_funds_without_account(assumed: Assumptions, run: SampleRun, in_cases: Collection[str]) -> list[str]:

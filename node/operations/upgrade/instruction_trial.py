@@ -15,14 +15,14 @@ from node.operations.upgrade.trial_report import Change, TrialReport
 from node.pipeline.clients.client import Client
 from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.checks import InstructionChecks
-from node.pipeline.settlement.contradictions import OUTDATED_SSI
-from node.pipeline.settlement.dispatch import InstructionDispatcher
-from node.pipeline.settlement.facts import FactLoader
-from node.pipeline.settlement.fund_status import describe_finding
-from node.pipeline.settlement.holds import InstructionHold, find_hold, get_need
-from node.pipeline.settlement.records import find_instruction
-from node.pipeline.settlement.trade_side import TradeSide
+from node.pipeline.settlement.checks.checks import InstructionChecks
+from node.pipeline.settlement.checks.facts import FactLoader
+from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.details.contradictions import OUTDATED_SSI
+from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
+from node.pipeline.settlement.records.holds import InstructionHold, find_hold, get_need
+from node.pipeline.settlement.records.records import find_instruction
+from node.pipeline.settlement.status.fund_status import describe_finding
 
 
 class InstructionTrial:

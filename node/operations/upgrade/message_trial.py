@@ -34,8 +34,8 @@ from node.pipeline.inbound.multipart import digest_parts, locate_numbered_part
 from node.pipeline.inbound.steps.citations import check_citations
 from node.pipeline.inbound.steps.counterparty import find_counterparty
 from node.pipeline.inbound.stored_sources import ReadItem, keep_stored_sources
-from node.pipeline.settlement.custodian_responses import check_cancelled_terms
-from node.pipeline.settlement.records import find_instruction
+from node.pipeline.settlement.records.records import find_instruction
+from node.pipeline.settlement.status.custodian_responses import check_cancelled_terms
 from node.pipeline.terms.code_lookup import MasterDataIndex
 
 _RECORDS: Final = "SELECT source, fate, echo FROM submission WHERE raw = ?"

@@ -2,7 +2,7 @@
 
 They stay at the sender's node, in the message's echo. node.pipeline.inbound.steps.citations compares them
 with the messages that they name, and node.pipeline.contracts.lone_amounts with the counterparty's figures.
-node.pipeline.settlement.order_budget adds up an order's trades.
+node.pipeline.settlement.checks.order_budget adds up an order's trades.
 """
 
 import re

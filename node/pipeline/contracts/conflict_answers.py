@@ -22,8 +22,8 @@ from canonical.settlement.annotations import list_parts
 from canonical.trade_ids import plain_id
 from node.core.store import decrypted_table, journal_table, outcome_table
 from node.pipeline.history.agreed_trades import load_agreed
-from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
-from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.records.answered_conflicts import Parties, list_unanswered
 
 _MATCHED: Final = (AnswerStatus.MATCHED, AnswerStatus.WITHIN_TOLERANCE)
 _MOVED: Final = ("instrument", "side", "account", "quantity")  # decide which securities move, and whose

@@ -30,7 +30,7 @@ from node.pipeline.contracts.matcher import DecryptedEntry, MatchedSubmission
 from node.pipeline.contracts.outcome_reporter import OutcomeReporter
 from node.pipeline.contracts.records import HELD_CHARACTERS_MAX, MatchStateCache
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
 
 OPEN, PROVISIONAL, FINAL, DISPUTED = "open", "provisional", "final", "disputed"
 

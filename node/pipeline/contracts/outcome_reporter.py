@@ -29,7 +29,7 @@ from node.pipeline.history.partial_messages import find_partial_messages
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
 from node.pipeline.outbound.retryable import queue_third_party_copies
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
 
 
 class _Recipient(NamedTuple):

@@ -21,7 +21,7 @@ from node.pipeline.inbound.steps.seen_versions import note_rejected_versions
 from node.pipeline.inbound.unknown_codes.gate import WaitingGate
 from node.pipeline.outbound.client_rejects import record_client_reject
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.network_reports import apply_report
+from node.pipeline.settlement.status.network_reports import apply_report
 from node.pipeline.tables.answered_file import read_answers
 
 _REJECTED_CONTENTS = "@corrected"  # an echo key; `received_messages` finds a fingerprint under any

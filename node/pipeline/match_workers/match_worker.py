@@ -39,7 +39,7 @@ from node.pipeline.match_workers.batch import (
 from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement, open_recording
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.pending_delivery import PendingDelivery
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
 
 log = structlog.get_logger(__name__)
 

@@ -8,7 +8,7 @@ have sent it. Then the first of these rules applies:
 2. An instruction in a format without a duplicate mark waits for a person.
 3. A delivery that has reached its limit of copies waits for a person.
 4. The delivery is repeated with the mark. An instruction must first pass the check of a new one, or it waits
-   for a person (node.pipeline.settlement.queued_instructions).
+   for a person (node.pipeline.settlement.dispatch.queued_instructions).
 """
 
 import sqlite3

@@ -22,7 +22,7 @@ _SECONDS_PER_REFERENCE: Final = 0.005  # of pause, so that checking a long queue
 
 
 class InstructionReview(Protocol):
-    """The check of queued instructions: node.pipeline.settlement.queued_instructions."""
+    """The check of queued instructions: node.pipeline.settlement.dispatch.queued_instructions."""
 
     def list_senders(self, lei: str) -> list[str]:
         """List the clients whose earlier messages a firm's instructions wait for."""

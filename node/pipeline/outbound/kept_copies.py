@@ -1,4 +1,4 @@
-"""Record a third party's copies that wait for their trade (node.pipeline.settlement.queued_copies).
+"""Record a third party's copies that wait for their trade (node.pipeline.settlement.dispatch.queued_copies).
 
 They count as held back, so that other trades' copies pass them, and no alarm blames the link.
 """

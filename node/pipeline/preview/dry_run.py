@@ -78,15 +78,15 @@ from node.pipeline.publishing.outbox import (
     queue_submission,
     remove_rows,
 )
-from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
-from node.pipeline.settlement.decisions import confirm_cancellation, is_decision
-from node.pipeline.settlement.dispatch_reader import DispatchReader
-from node.pipeline.settlement.dispatch_record import DispatchRecord, decode_records
-from node.pipeline.settlement.final_results import last_final_result
-from node.pipeline.settlement.instructor import SettlementInstructor
-from node.pipeline.settlement.notes import InstructingNotice
-from node.pipeline.settlement.party_check import check_parties
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.checks.party_check import check_parties
+from node.pipeline.settlement.dispatch.dispatch_reader import DispatchReader
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
+from node.pipeline.settlement.records.decisions import confirm_cancellation, is_decision
+from node.pipeline.settlement.records.dispatch_record import DispatchRecord, decode_records
+from node.pipeline.settlement.records.final_results import last_final_result
+from node.pipeline.settlement.records.notes import InstructingNotice
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.status.custodian_responses import CustodianResponseHandler
 from node.pipeline.ssis.ssi import (
     SsiDecision,
     SsiProposal,

@@ -32,13 +32,13 @@ from node.pipeline.preview.models import (
     PreviewedMessage,
     add_by_currency,
 )
-from node.pipeline.settlement.dispatch_record import MESSAGES, DispatchRecord
-from node.pipeline.settlement.final_results import last_final_result
-from node.pipeline.settlement.fund_status import build_fund_status, describe_finding
-from node.pipeline.settlement.holds import find_hold
-from node.pipeline.settlement.late_releases import LateCause
-from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
-from node.pipeline.settlement.remainders import list_remainders
+from node.pipeline.settlement.checks.late_releases import LateCause
+from node.pipeline.settlement.records.dispatch_record import MESSAGES, DispatchRecord
+from node.pipeline.settlement.records.final_results import last_final_result
+from node.pipeline.settlement.records.holds import find_hold
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction, load_instructions
+from node.pipeline.settlement.status.fund_status import build_fund_status, describe_finding
+from node.pipeline.settlement.status.remainders import list_remainders
 from node.pipeline.trade_notes.clearance import list_open_requests
 from node.pipeline.trade_view.dry_run import classify_result
 

@@ -17,9 +17,9 @@ from canonical.trade import SettlementSide
 from node.consortium.network.network_file import Network
 from node.pipeline.history.sides import load_side
 from node.pipeline.preview.models import PreviewedDelivery
-from node.pipeline.settlement.facts import load_detail_inputs
-from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.ssi_enrichment import enrich_instruction
+from node.pipeline.settlement.checks.facts import load_detail_inputs
+from node.pipeline.settlement.details.ssi_enrichment import enrich_instruction
+from node.pipeline.settlement.records.records import load_instructions
 
 _ANY_UTI = "0" * 20
 

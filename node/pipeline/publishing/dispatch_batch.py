@@ -1,4 +1,4 @@
-"""Pack dispatch records (node.pipeline.settlement.dispatch_record) into one compressed ledger entry."""
+"""Pack dispatch records (node.pipeline.settlement.records.dispatch_record) into one compressed entry."""
 
 import datetime
 import zlib

@@ -22,7 +22,7 @@ from node.pipeline.publishing.upgrade_state import (
     read_upgrade,
     record_announcement,
 )
-from node.pipeline.settlement.due_messages import end_recording, find_recording_start, start_recording
+from node.pipeline.settlement.records.due_messages import end_recording, find_recording_start, start_recording
 
 
 class AnnouncementHandler:

@@ -56,9 +56,9 @@ from node.pipeline.replica.ledger_head import read_ledger_head
 from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.recovery_end import finish_recovery
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
-from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
-from node.pipeline.settlement.instructor import SettlementInstructor
-from node.pipeline.settlement.recovery import DispatchRecovery
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
+from node.pipeline.settlement.recovery.recovery import DispatchRecovery
+from node.pipeline.settlement.status.custodian_responses import CustodianResponseHandler
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 TAKEN_UP_MAX = 500  # deferred entries per transaction

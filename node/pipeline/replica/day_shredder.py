@@ -37,7 +37,7 @@ from node.pipeline.publishing import workload
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
 from node.pipeline.publishing.standby_updates import rewind_released
 from node.pipeline.replica.destroyed_arrivals import purge_arrivals, read_cleaned_days
-from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.settlement.status.custodian_responses import CustodianResponseHandler
 from node.pipeline.trade_notes.earlier_holds import delete_earlier_holds
 from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_notes
 

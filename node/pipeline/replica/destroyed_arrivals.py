@@ -27,7 +27,7 @@ from node.pipeline.history import message_state, waiting_messages
 from node.pipeline.history.destroyed_messages import remember_destroyed
 from node.pipeline.inbound.client_changes import list_client_names
 from node.pipeline.publishing.standby_updates import rewind_released
-from node.pipeline.settlement.allegements import delete_allegements
+from node.pipeline.settlement.status.allegements import delete_allegements
 from node.pipeline.trade_notes.doubt_records import delete_doubts
 
 UNANSWERED: Final = "undelivered/destroyed/"

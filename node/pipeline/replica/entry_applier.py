@@ -76,9 +76,9 @@ from node.pipeline.replica.skipped_entries import (
     load_rescan_range,
     store_rescan_range,
 )
-from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
-from node.pipeline.settlement.decisions import is_decision
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
+from node.pipeline.settlement.records.decisions import is_decision
+from node.pipeline.settlement.status.custodian_responses import CustodianResponseHandler
 from node.pipeline.trade_notes.clearance import may_concern_ssis
 from node.pipeline.trade_notes.objections import may_be_objection
 from node.pipeline.trade_notes.recorder import CaseworkRecorder

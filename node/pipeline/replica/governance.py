@@ -34,7 +34,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.replica.day_shredder import DayShredder
-from node.pipeline.settlement.moved_firms import apply_move
+from node.pipeline.settlement.recovery.moved_firms import apply_move
 
 log = structlog.get_logger(__name__)
 _lines = ThrottledLog(log)

@@ -12,7 +12,7 @@ from node.pipeline.guests.admission import GuestAdmission
 from node.pipeline.guests.records import apply_guest_document, is_guest_document
 from node.pipeline.replica.announcements import AnnouncementHandler
 from node.pipeline.replica.proposal_closer import ProposalCloser
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
 from node.pipeline.ssis.ssi import apply_ssi_document, index_stored_changes
 
 

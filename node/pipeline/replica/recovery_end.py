@@ -13,7 +13,7 @@ from node.pipeline.publishing.recovery_state import (
 )
 from node.pipeline.publishing.replication import reset_replication
 from node.pipeline.publishing.standby_updates import forget_queued_answers, prepare_takeover
-from node.pipeline.settlement.quarantine import is_quarantined
+from node.pipeline.settlement.records.quarantine import is_quarantined
 
 
 def finish_recovery(settings: NodeSettings, connection: sqlite3.Connection) -> None:

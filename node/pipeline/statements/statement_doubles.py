@@ -29,8 +29,8 @@ from canonical.settlement.statement import Order, ReportTime, has_stage
 from node.core.store.position_key import digest_position
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.holds import HoldReason
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.records.holds import HoldReason
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
 from node.pipeline.statements.statement_records import StatementRecords, list_labelled
 
 EQUALS_MAX: Final = 5  # instructions that are recorded for one line

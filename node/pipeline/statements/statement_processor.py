@@ -41,16 +41,16 @@ from node.pipeline.clients.statement_lines import (
 from node.pipeline.funds.custodians import BIC_OF_BANK
 from node.pipeline.history.message_state import MessageState, record_message
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.settlement.allegements import StoredAllegement, receive_allegement
-from node.pipeline.settlement.custodian_responses import (
+from node.pipeline.settlement.records.notes import CustodianResponseNote
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.status.allegements import StoredAllegement, receive_allegement
+from node.pipeline.settlement.status.custodian_responses import (
     check_cancelled_terms,
     find_own_instruction,
     prepare_answer,
     queue_answer,
     queue_custodian_response,
 )
-from node.pipeline.settlement.notes import CustodianResponseNote
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.statements.statement_doubles import (
     EQUALS_MAX,
     InstructionFinder,

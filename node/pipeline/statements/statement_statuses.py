@@ -37,7 +37,7 @@ from node.core.store.archive_table import read_time_at
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.statement_lines import ABOUT, PREPARED
-from node.pipeline.settlement.records import InstructionRecord, load_responses
+from node.pipeline.settlement.records.records import InstructionRecord, load_responses
 from node.pipeline.statements.statement_doubles import PossibleDouble, end_double, record_double
 from node.pipeline.statements.statement_records import StatementRecords
 

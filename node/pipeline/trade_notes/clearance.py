@@ -3,7 +3,7 @@
 The node that holds an instruction puts the question on the ledger, because the party that must answer may
 instruct elsewhere. Both parties read both notes, so one answer releases both sides. Only the question
 about a late release concerns the instructions of one party alone. A request for SSIs is answered by the
-other party's node, and not by a person (node.pipeline.settlement.ssi_disclosure).
+other party's node, and not by a person (node.pipeline.settlement.dispatch.ssi_disclosure).
 This module alone writes the table `clearance`.
 """
 

@@ -13,7 +13,7 @@ from node.core.store.history import iter_range
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.funds.table import read_revision
-from node.pipeline.settlement.routine_answers import HAS_NOTABLE_ANSWER
+from node.pipeline.settlement.status.routine_answers import HAS_NOTABLE_ANSWER
 from node.pipeline.trade_view.outcome_batch import Halves, OutcomeBatch, ResultKey
 
 StoreMarks = Mapping[str, Any]

@@ -19,9 +19,9 @@ from canonical.settlement.next_step import Standing
 from canonical.trade import Terms
 from node.consortium.network_state.market_rules import clock_for_security, find_trade_rules, read_for_currency
 from node.core.store.outcome_table import list_dates_and_isins
-from node.pipeline.settlement.decisions import is_uncancelled
-from node.pipeline.settlement.fund_status import is_live_or_settled
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.records.decisions import is_uncancelled
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.status.fund_status import is_live_or_settled
 from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot

@@ -30,12 +30,12 @@ from canonical.settlement.statement import ReportTime, has_stage
 from node.core.store.position_key import digest_position
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.custodian_responses import restore_as_sent
-from node.pipeline.settlement.final_results import was_agreed_within
-from node.pipeline.settlement.holds import HoldReason
-from node.pipeline.settlement.instructing_range import load_instructing_range
-from node.pipeline.settlement.manual_funds import list_manual_funds
-from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_responses
+from node.pipeline.settlement.records.final_results import was_agreed_within
+from node.pipeline.settlement.records.holds import HoldReason
+from node.pipeline.settlement.records.instructing_range import load_instructing_range
+from node.pipeline.settlement.records.manual_funds import list_manual_funds
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction, load_responses
+from node.pipeline.settlement.status.custodian_responses import restore_as_sent
 from node.pipeline.ssis.ssi import find_ssis, list_ssis
 from node.pipeline.trade_view.own_terms import find_record, role_in, with_agreed_terms, with_own_terms
 from node.pipeline.trade_view.sides import read_sides

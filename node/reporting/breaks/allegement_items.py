@@ -19,9 +19,9 @@ from canonical.settlement.reason_words import CONFIRMED_FIELDS, value_in_words
 from canonical.settlement.statement import ReportTime
 from node.core.store.archived_days import skip_if_unreadable
 from node.core.store.position_reader import list_position_keys
-from node.pipeline.settlement.allegements import count_removed, list_outstanding, name_allegement
-from node.pipeline.settlement.fund_status import build_fund_status
-from node.pipeline.settlement.records import find_instruction, load_instructions
+from node.pipeline.settlement.records.records import find_instruction, load_instructions
+from node.pipeline.settlement.status.allegements import count_removed, list_outstanding, name_allegement
+from node.pipeline.settlement.status.fund_status import build_fund_status
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.allegement_funds import AllegedFundFinder
 from node.reporting.breaks.bilingual_text import join_words, words

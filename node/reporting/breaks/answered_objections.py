@@ -12,8 +12,8 @@ from canonical.problems import Rule
 from canonical.result import Rejection
 from node.core.store import decrypted_table, journal_table, outcome_table
 from node.core.store.errors import ArchivedDayError
-from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
-from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.records.answered_conflicts import Parties, list_unanswered
 from node.pipeline.trade_notes.doubt_records import DoubtState, Topic, iter_doubts
 from node.pipeline.trade_notes.objections import StanceParties, list_noted
 from node.reporting.inspection.store_reader import StoreReader

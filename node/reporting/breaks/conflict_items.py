@@ -23,14 +23,14 @@ from node.core.store.errors import ArchivedDayError
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.history.message_state import format_origin
 from node.pipeline.history.trade_results import find_last
-from node.pipeline.settlement.answered_conflicts import (
+from node.pipeline.settlement.checks.conflicts import ConflictReader, may_have_missed
+from node.pipeline.settlement.records.answered_conflicts import (
     Parties,
     find_summary_position,
     list_unanswered,
 )
-from node.pipeline.settlement.conflicts import ConflictReader, may_have_missed
-from node.pipeline.settlement.holds import HoldReason
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.records.holds import HoldReason
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
 from node.pipeline.trade_notes.doubt_records import DoubtRecord, find_objecting
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key

@@ -23,8 +23,8 @@ from canonical.settlement.next_step import Standing
 from node.consortium.network_state.market_rules import clock_for_security
 from node.core.store import decrypted_table
 from node.pipeline.history.trade_results import iter_results
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.remainders import find_settled_net
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.status.remainders import find_settled_net
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.breaks.recalculations import has_revised_rules, recalculate_trade
 from node.reporting.inspection.store_reader import StoreReader

@@ -9,7 +9,7 @@ from canonical.guest_ids import is_guest_id
 from canonical.message import Kind
 from canonical.result import TradeStatus
 from node.pipeline.history.trade_results import find_last
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.own_terms import find_record, role_in
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.book_texts import describe_difference

@@ -11,8 +11,8 @@ from canonical.journal.conflicts import Cause
 from canonical.result import TradeStatus
 from node.core.store.errors import ArchivedDayError
 from node.pipeline.history.trade_results import find_last
-from node.pipeline.settlement.answered_conflicts import mark_conflict
-from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.records.answered_conflicts import mark_conflict
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_overrulings
 from node.pipeline.trade_view.trade_ids import find_halves
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade

@@ -10,7 +10,7 @@ from canonical.release.finding import DUPLICATE, LATE_RELEASE
 from node.core.store.archive_table import count_entries
 from node.pipeline.history.agreed_trades import load_last_revision
 from node.pipeline.history.trade_names import name_trade
-from node.pipeline.settlement.records import load_instructions
+from node.pipeline.settlement.records.records import load_instructions
 from node.pipeline.trade_notes.clearance import (
     Clearance,
     find_trade,

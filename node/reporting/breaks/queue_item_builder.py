@@ -33,8 +33,8 @@ from node.consortium.network_state.market_rules import (
 )
 from node.consortium.setup.cut_offs import CutOff, select_cut_off
 from node.core.store.archive_table import count_entries
-from node.pipeline.settlement.fund_status import FundSettlementStatus, build_fund_status
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus, build_fund_status
 from node.pipeline.trade_view.sides import list_requested_dates
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem

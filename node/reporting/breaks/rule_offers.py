@@ -31,7 +31,7 @@ from node.core.rules.rounding_term import build_rounding_term, fit_to_mandate
 from node.core.rules.rule_cures import TARIFF_RULES, RoundingTolerance, RuleCure, apply_cure, merge_tolerances
 from node.core.store import outcome_table
 from node.core.store.archive_table import count_entries
-from node.pipeline.settlement.ssi_gaps import list_ssi_currencies
+from node.pipeline.settlement.details.ssi_gaps import list_ssi_currencies
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.trade_view.sides import read_side
 from node.reporting.breaks.cures import RULE_CAUSES, choose_step

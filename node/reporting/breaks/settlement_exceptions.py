@@ -15,9 +15,9 @@ from canonical.settlement.reason_words import (
 )
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
-from node.pipeline.settlement.fund_status import FundSettlementStatus
-from node.pipeline.settlement.holds import UNRECORDED, HoldReason
-from node.pipeline.settlement.inherited_instructions import UNPROVEN
+from node.pipeline.settlement.checks.inherited_instructions import UNPROVEN
+from node.pipeline.settlement.records.holds import UNRECORDED, HoldReason
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail
 from node.reporting.breaks.models import Acts

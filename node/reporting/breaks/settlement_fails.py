@@ -15,16 +15,16 @@ from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.settlement.fund_status import (
+from node.pipeline.settlement.checks.missing_details import list_failing_differences
+from node.pipeline.settlement.details.ssi_enrichment import list_disputes
+from node.pipeline.settlement.records.holds import get_need
+from node.pipeline.settlement.records.records import find_instruction
+from node.pipeline.settlement.status.fund_status import (
     FundSettlementStatus,
     cite_by_reference,
     describe_finding,
     list_settlement_statuses,
 )
-from node.pipeline.settlement.holds import get_need
-from node.pipeline.settlement.missing_details import list_failing_differences
-from node.pipeline.settlement.records import find_instruction
-from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.pipeline.trade_view.own_terms import ARE_AGREED
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.break_texts import acting_party

@@ -12,8 +12,8 @@ from canonical.result import TradeStatus
 from node.core.store.instruction_table import is_withdrawn
 from node.pipeline.history.agreed_trades import find_agreed
 from node.pipeline.history.trade_names import name_trade
-from node.pipeline.settlement.fund_status import list_settlement_statuses
-from node.pipeline.settlement.holds import list_left_to_firm
+from node.pipeline.settlement.records.holds import list_left_to_firm
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words

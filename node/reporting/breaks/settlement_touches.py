@@ -14,9 +14,9 @@ from node.consortium.securities.trade_market import find_euro_listing, find_stat
 from node.core.store.instruction_table import find_row
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import filter_differing_details, find_current_result
-from node.pipeline.settlement.holds import HoldRemedy, find_past_remedy
-from node.pipeline.settlement.missing_details import list_failing_differences
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.checks.missing_details import list_failing_differences
+from node.pipeline.settlement.records.holds import HoldRemedy, find_past_remedy
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
 from node.pipeline.trade_notes.clearance import read_disclosures
 from node.reporting.breaks.touch_causes import Incident, TouchCause
 from node.reporting.inspection.entry_times import EntryTimes

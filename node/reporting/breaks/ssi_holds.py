@@ -14,11 +14,11 @@ from node.consortium.setup.profiles import find_profile
 from node.core.store.instruction_table import incomplete_trades
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.final_results import last_final_result
-from node.pipeline.settlement.holds import get_need
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.ssi_enrichment import find_own_ssi
-from node.pipeline.settlement.ssi_gaps import get_place
+from node.pipeline.settlement.details.ssi_enrichment import find_own_ssi
+from node.pipeline.settlement.details.ssi_gaps import get_place
+from node.pipeline.settlement.records.final_results import last_final_result
+from node.pipeline.settlement.records.holds import get_need
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
 from node.pipeline.ssis.ssi import find_ssis
 from node.pipeline.ssis.ssi_market import choose_by_terms
 from node.pipeline.trade_notes.clearance import list_requested_trades

@@ -7,9 +7,13 @@ from datetime import timedelta
 from canonical.encoding import digest
 from canonical.message import Role
 from canonical.result import TradeStatus
-from node.pipeline.settlement.contradictions import OutdatedInstruction, list_contradicted, select_outdated
-from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.ssi_gaps import describe_gap, load_gaps
+from node.pipeline.settlement.details.contradictions import (
+    OutdatedInstruction,
+    list_contradicted,
+    select_outdated,
+)
+from node.pipeline.settlement.details.ssi_gaps import describe_gap, load_gaps
+from node.pipeline.settlement.records.records import load_instructions
 from node.pipeline.ssis.ssi_market import list_uncovered_markets
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed

@@ -9,13 +9,13 @@ from canonical.diagnosis.written import grouped
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from node.pipeline.history.agreed_trades import find_agreed
-from node.pipeline.settlement.fund_status import (
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.status.fund_status import (
     FundSettlementStatus,
     find_recipient,
     list_settlement_statuses,
 )
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.remainders import Remainder, list_remainders
+from node.pipeline.settlement.status.remainders import Remainder, list_remainders
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.models import LiveInstruction, SettlementState, SettlementSummary, Words
 from node.reporting.breaks.queue_models import total_by_currency

@@ -13,9 +13,9 @@ from decimal import Decimal
 from canonical.contracts.facade import account_key
 from canonical.settlement.next_step import Standing
 from node.pipeline.history.agreed_trades import find_agreed
-from node.pipeline.settlement.fund_status import FundSettlementStatus
-from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.remainders import list_remainders
+from node.pipeline.settlement.records.records import load_instructions
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus
+from node.pipeline.settlement.status.remainders import list_remainders
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.models import UninstructedMoney, Words
 from node.reporting.breaks.queue_models import QueueItem, total_by_currency

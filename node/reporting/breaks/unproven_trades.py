@@ -9,7 +9,7 @@ from canonical.result import Result
 from canonical.submission import Submission
 from node.core.store import decrypted_table, instruction_table, outcome_table
 from node.pipeline.history.agreed_trades import states_agreement
-from node.pipeline.settlement.release_gate import ReleaseGate
+from node.pipeline.settlement.checks.release_gate import ReleaseGate
 from node.pipeline.trade_notes.clearance import FAILED_CHECK, list_answers, list_failed_checks
 from node.pipeline.trade_view.trade_ids import list_halves
 from node.reporting.inspection.store_reader import StoreReader

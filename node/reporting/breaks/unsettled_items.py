@@ -11,8 +11,8 @@ from typing import Final
 
 from canonical.settlement.next_step import Standing
 from node.core.store.unsettled_reader import UnsettledTrade, iter_recipients, list_unsettled
-from node.pipeline.settlement.fund_status import list_settlement_statuses
-from node.pipeline.settlement.silent_custodians import reads_confirmations
+from node.pipeline.settlement.dispatch.silent_custodians import reads_confirmations
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed

@@ -32,10 +32,10 @@ from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.generations import find_salt, find_uti_scope
 from node.pipeline.history.own_references import find_booked_references, is_generated
 from node.pipeline.history.trade_results import gives_trade_state, is_reply_only
-from node.pipeline.settlement.facts import load_detail_inputs
-from node.pipeline.settlement.final_results import is_agreed
-from node.pipeline.settlement.records import InstructionRecord, load_instructions, was_sent
-from node.pipeline.settlement.ssi_enrichment import enrich_instruction
+from node.pipeline.settlement.checks.facts import load_detail_inputs
+from node.pipeline.settlement.details.ssi_enrichment import enrich_instruction
+from node.pipeline.settlement.records.final_results import is_agreed
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions, was_sent
 from node.pipeline.trade_view.sides import read_side
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.reporting.inspection.entry_times import EntryTimes

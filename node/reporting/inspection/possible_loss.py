@@ -24,7 +24,7 @@ from node.core.ledger.block import parse_archived_block
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
 from node.pipeline.publishing.recovery_state import list_lost_clients
-from node.pipeline.settlement.quarantine import is_quarantined
+from node.pipeline.settlement.records.quarantine import is_quarantined
 
 LOSS_FILE = "possible-loss.json"  # in the data folder
 SHOWN_FOR = timedelta(days=1)

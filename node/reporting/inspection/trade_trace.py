@@ -33,7 +33,7 @@ from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
 from node.pipeline.replica.ledger_head import read_ledger_head
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.half_outline import read_pair
 from node.pipeline.trade_view.pairing import find_near_matches
 from node.pipeline.trade_view.trade_ids import list_halves

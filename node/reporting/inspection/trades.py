@@ -32,7 +32,7 @@ from node.pipeline.history.trade_results import (
     has_results,
     iter_results,
 )
-from node.pipeline.settlement.missing_details import drop_supplied_details
+from node.pipeline.settlement.checks.missing_details import drop_supplied_details
 from node.pipeline.trade_view.listing import list_trade_ids
 from node.pipeline.trade_view.own_terms import find_record, with_agreed_terms
 from node.pipeline.trade_view.trade_ids import (

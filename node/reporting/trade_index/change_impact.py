@@ -16,7 +16,7 @@ from canonical.message import Role
 from canonical.settlement.next_step import Standing
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.records.records import InstructionRecord, find_instruction
 from node.pipeline.trade_view.listing import list_trade_ids
 from node.pipeline.trade_view.own_terms import with_own_terms
 from node.pipeline.trade_view.stated_funds import read_funds

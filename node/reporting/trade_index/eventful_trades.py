@@ -15,7 +15,7 @@ from node.consortium.network_state.market_rules import clock_for_security
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import filter_exceptional
-from node.pipeline.settlement.holds import WAS_HELD
+from node.pipeline.settlement.records.holds import WAS_HELD
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import IndexEntry, LedgerTimeCache

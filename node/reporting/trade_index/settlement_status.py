@@ -16,13 +16,13 @@ from node.core.store.instruction_table import DELIVERED, delivery_states
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.settlement.contradictions import IS_CONTRADICTED
-from node.pipeline.settlement.fund_status import build_fund_statuses
-from node.pipeline.settlement.holds import HOLD
-from node.pipeline.settlement.inherited_instructions import IS_LISTED
-from node.pipeline.settlement.missing_details import list_failing_differences
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.routine_answers import HAS_NOTABLE_ANSWER
+from node.pipeline.settlement.checks.inherited_instructions import IS_LISTED
+from node.pipeline.settlement.checks.missing_details import list_failing_differences
+from node.pipeline.settlement.details.contradictions import IS_CONTRADICTED
+from node.pipeline.settlement.records.holds import HOLD
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.status.fund_status import build_fund_statuses
+from node.pipeline.settlement.status.routine_answers import HAS_NOTABLE_ANSWER
 from node.pipeline.trade_view.half_outline import HalfOutline
 from node.pipeline.trade_view.trade_summary import TradeSummary
 

@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 from aiohttp import FormData
 
 from adapters.clock import current_time
-from node.pipeline.settlement.allegements import list_outstanding
+from node.pipeline.settlement.status.allegements import list_outstanding
 from node.reporting.books.results import load_result
 from node.reporting.inspection.store_reader import open_reader
 from node.trials.bench import width_inputs as inputs

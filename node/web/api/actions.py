@@ -13,7 +13,7 @@ from node.consortium.setup.page_settings import Act
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.models import ActionPreview
-from node.pipeline.settlement.decisions import DECISIONS
+from node.pipeline.settlement.records.decisions import DECISIONS
 from node.pipeline.trade_view.sides import list_cancelled_funds
 from node.reporting.breaks.conflict_items import describe_messages
 from node.reporting.breaks.queue_models import ConflictMessage

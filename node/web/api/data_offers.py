@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 from canonical.result import TradeStatus
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.securities.markets import HOME_CURRENCIES
-from node.pipeline.settlement.ssi_gaps import get_place, load_gaps, select_current
+from node.pipeline.settlement.details.ssi_gaps import get_place, load_gaps, select_current
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import format_ssi, mark_ssi
 from node.reporting.breaks.bilingual_text import join_words, words

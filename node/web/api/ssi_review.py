@@ -16,11 +16,11 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.guests.updates import GuestUpdate
 from node.pipeline.history.trade_names import name_trade
 from node.pipeline.preview.models import ActionPreview
-from node.pipeline.settlement.contradictions import differs_from_ssi
-from node.pipeline.settlement.guest_details import differs_from_guest_ssi
-from node.pipeline.settlement.records import was_sent
-from node.pipeline.settlement.ssi_enrichment import choose_ssi
-from node.pipeline.settlement.ssi_gaps import describe_gaps
+from node.pipeline.settlement.details.contradictions import differs_from_ssi
+from node.pipeline.settlement.details.guest_details import differs_from_guest_ssi
+from node.pipeline.settlement.details.ssi_enrichment import choose_ssi
+from node.pipeline.settlement.details.ssi_gaps import describe_gaps
+from node.pipeline.settlement.records.records import was_sent
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import KEYS, VALUES, format_ssi
 from node.pipeline.ssis.ssi_merge import MergedSsis, SsiBook, SsiFunds, is_altered, merge_ssi_rows

@@ -16,7 +16,7 @@ from canonical.result import TradeStatus
 from canonical.trade import FundFigures
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.settlement.advance_answers import MARKS_MAX, read_stated_trade
+from node.pipeline.settlement.checks.advance_answers import MARKS_MAX, read_stated_trade
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.trade_summary import TradeSummary
 from node.reporting.breaks.models import Words
@@ -51,7 +51,7 @@ _AFFIRMING: Final = (Act.AFFIRM, Act.CONFIRM)
 
 
 class SimilarTrade(NamedTuple):
-    """A trade that a row may duplicate. mark: see node.pipeline.settlement.advance_answers."""
+    """A trade that a row may duplicate. mark: see node.pipeline.settlement.checks.advance_answers."""
 
     trade: TradeSummary
     mark: str

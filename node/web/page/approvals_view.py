@@ -8,7 +8,7 @@ from functools import partial
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
-from node.pipeline.settlement.decisions import BY_BOOKS
+from node.pipeline.settlement.records.decisions import BY_BOOKS
 from node.pipeline.trade_notes.endings import ProposalEnd, read_ending
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from canonical.rules import SETTLEMENT_FIELDS
-from node.pipeline.settlement.fund_status import FundSettlementStatus
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus
 from node.reporting.breaks.break_texts import for_screen
 from node.reporting.breaks.models import Words
 from node.web.page.fund_figures import FigureRow, FundComparison, Texts, field_label, field_order

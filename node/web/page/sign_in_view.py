@@ -16,7 +16,7 @@ from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, see
 from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 from node.web.page import affirm_view, confirmations_view, guest_mail
 from node.web.page.access import (
     FORM_BYTES_MAX,

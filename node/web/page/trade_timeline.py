@@ -18,7 +18,7 @@ from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.clients.rejection_log import find_rejections
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.message_state import format_origin
-from node.pipeline.settlement.decisions import is_decision
+from node.pipeline.settlement.records.decisions import is_decision
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.breaks.bilingual_text import join_words
 from node.reporting.breaks.models import Words

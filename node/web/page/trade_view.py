@@ -20,8 +20,8 @@ from node.consortium.network.guest import Guest
 from node.core.store.archived_days import skip_if_unreadable
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.history.own_references import is_generated
-from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
-from node.pipeline.settlement.records import load_instructions
+from node.pipeline.settlement.records.records import load_instructions
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus, list_settlement_statuses
 from node.pipeline.trade_view.dry_run import calculate_trade
 from node.pipeline.trade_view.own_terms import summarize_for
 from node.pipeline.trade_view.pairing import find_agreed_twins, find_corrected

@@ -19,7 +19,7 @@ from node.core.store import decrypted_table
 from node.core.store.store import fetch_all
 from node.pipeline.clients.staff import parse_staff_messages
 from node.pipeline.clients.stored_upload import digest_upload_source, unpack_upload
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER
 from node.pipeline.tables.base.limits import ROWS_MAX
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, build_decision_id
 from node.pipeline.trade_view.trade_ids import list_halves

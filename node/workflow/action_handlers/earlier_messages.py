@@ -12,7 +12,7 @@ from typing import Final
 from node.consortium.setup.page_settings import Act
 from node.core.store import raw_table
 from node.pipeline.clients.unapplied_messages import list_senders
-from node.pipeline.settlement.decisions import DECISIONS
+from node.pipeline.settlement.records.decisions import DECISIONS
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade

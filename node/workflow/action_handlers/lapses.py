@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from node.core.store.store import fetch_all
 from node.pipeline.history.by_reference import find_ledger_submissions
-from node.pipeline.settlement.decisions import is_decision
+from node.pipeline.settlement.records.decisions import is_decision
 from node.pipeline.trade_notes.user_action import (
     StoredUserAction,
     UserAction,

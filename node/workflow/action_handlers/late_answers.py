@@ -1,6 +1,7 @@
 """Record, with the approval of a cure, that a firm has not instructed the trades of its review by hand.
 
-The guard for late releases (node.pipeline.settlement.late_releases) takes a recent record as its answer.
+The guard for late releases (node.pipeline.settlement.checks.late_releases) takes a recent record as its
+answer.
 """
 
 import sqlite3
@@ -12,7 +13,7 @@ from adapters.clock import epoch_microseconds
 from node.consortium.setup.page_settings import Act
 from node.consortium.setup.settings import NodeSettings
 from node.pipeline.preview.previewer import PlannedChange
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, queue_user_action
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.workflow.action_handlers.audit_records import build_user_action

@@ -8,9 +8,9 @@ from canonical.amounts import total
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.action_origins import build_action_origin
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.settlement.advance_answers import write_marks
-from node.pipeline.settlement.answered_conflicts import mark_conflict
-from node.pipeline.settlement.decisions import CONFLICT_ANSWERS
+from node.pipeline.settlement.checks.advance_answers import write_marks
+from node.pipeline.settlement.records.answered_conflicts import mark_conflict
+from node.pipeline.settlement.records.decisions import CONFLICT_ANSWERS
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.workflow.action_handlers.approval_gate import PreparedAction
 from node.workflow.action_handlers.audit_records import build_user_action

@@ -6,8 +6,8 @@ Other decisions take effect from the ledger. This one cannot wait, since a link 
 import sqlite3
 
 from node.consortium.setup.page_settings import Act
-from node.pipeline.settlement.decisions import collect_seen, is_decision
-from node.pipeline.settlement.withdrawals import take_over_queued
+from node.pipeline.settlement.records.decisions import collect_seen, is_decision
+from node.pipeline.settlement.records.withdrawals import take_over_queued
 from node.pipeline.trade_notes.user_action import UserAction, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.protocol import HandlerContext

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.previewer import PlannedChange
-from node.pipeline.settlement.advance_answers import MARK_CHARACTERS, MARKS_MAX
-from node.pipeline.settlement.decisions import is_decision
+from node.pipeline.settlement.checks.advance_answers import MARK_CHARACTERS, MARKS_MAX
+from node.pipeline.settlement.records.decisions import is_decision
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.approval_gate import is_held, submit

@@ -17,9 +17,9 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.table_answers import REREAD, TABLE_ANSWERS, read_change
 from node.pipeline.history.own_references import find_original_reference, is_generated
 from node.pipeline.history.pending_submissions import find_pending_by_name
-from node.pipeline.settlement.advance_answers import read_marks
-from node.pipeline.settlement.decisions import is_decision
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.checks.advance_answers import read_marks
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.records.decisions import is_decision
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind

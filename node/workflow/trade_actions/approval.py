@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from canonical.message import Message
 from node.consortium.setup.page_settings import Act, ApprovalSettings
-from node.pipeline.settlement.advance_answers import read_marks
+from node.pipeline.settlement.checks.advance_answers import read_marks
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.available_actions import build_all_actions

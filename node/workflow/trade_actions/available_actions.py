@@ -7,7 +7,7 @@ from node.consortium.setup.page_settings import Act
 from node.core.store import raw_table
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
-from node.pipeline.settlement.decisions import DECISIONS
+from node.pipeline.settlement.records.decisions import DECISIONS
 from node.pipeline.trade_view.dry_run import MatchRun, PredictedResult, try_messages
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.amendments import build_own_requests

@@ -16,11 +16,11 @@ from node.core.store import instruction_table
 from node.core.store.decrypted_table import submissions_of
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.inbound.steps.unapproved_details import find_unapproved
-from node.pipeline.settlement.answered_conflicts import name_answer
-from node.pipeline.settlement.decisions import ALREADY_SENT, BY_BOOKS, is_uncancelled
-from node.pipeline.settlement.on_hold import list_releasable
-from node.pipeline.settlement.records import InstructionRecord, load_instructions
-from node.pipeline.settlement.withdrawals import list_untaken
+from node.pipeline.settlement.records.answered_conflicts import name_answer
+from node.pipeline.settlement.records.decisions import ALREADY_SENT, BY_BOOKS, is_uncancelled
+from node.pipeline.settlement.records.on_hold import list_releasable
+from node.pipeline.settlement.records.records import InstructionRecord, load_instructions
+from node.pipeline.settlement.records.withdrawals import list_untaken
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
 from node.reporting.books.results import is_proved_by_books
 from node.reporting.breaks.conflict_items import list_open_conflicts

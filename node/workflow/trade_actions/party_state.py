@@ -20,9 +20,9 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.history.agreed_trades import find_agreed, load_last_revision, states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.trade_results import iter_results
-from node.pipeline.settlement.facts import load_detail_inputs
-from node.pipeline.settlement.missing_details import load_guest_sides
-from node.pipeline.settlement.provisional_ssis import without_provisional_ssis
+from node.pipeline.settlement.checks.facts import load_detail_inputs
+from node.pipeline.settlement.checks.missing_details import load_guest_sides
+from node.pipeline.settlement.details.provisional_ssis import without_provisional_ssis
 from node.pipeline.terms.tariff_amounts import awaits_brokers_terms, calculate_alone, find_signed_tariff
 from node.pipeline.trade_notes.clearance import list_possible_duplicates
 from node.pipeline.trade_view.drafts import Draft, find_reopener

@@ -23,7 +23,7 @@ from canonical.settlement.annotations import (
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import Settlement
 from node.consortium.setup.page_settings import Act
-from node.pipeline.settlement.contradictions import OutdatedInstruction
+from node.pipeline.settlement.details.contradictions import OutdatedInstruction
 from node.pipeline.trade_view.dry_run import PredictedResult, try_messages
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.offers import (

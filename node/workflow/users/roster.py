@@ -23,7 +23,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.people_changes import ChangeState, PeopleChange, list_people_changes
 from node.pipeline.clients.people_records import PeopleRecord
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 from node.workflow.users.desk_grants import DeskGrant, act_for_firm, list_grants
 from node.workflow.users.files import PersonSettings, load_user_settings
 from node.workflow.users.guest_users import act_for_guest, is_entered, list_guest_users, split_login

@@ -19,7 +19,7 @@ from adapters.clock import epoch_seconds
 from node.consortium.setup.page_settings import PageSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 from node.workflow.users.guest_users import split_login
 from node.workflow.users.roster import SIGN_INS, Roster
 from node.workflow.users.roster_entry import Entries, RosterEntry

@@ -36,8 +36,8 @@ from node.pipeline.contracts import outcome_reporter
 from node.pipeline.contracts.matcher import SubmissionMatcher
 from node.pipeline.inbound import parse_worker_proxy, processor
 from node.pipeline.replica import lookahead
-from node.pipeline.settlement import custodian_responses
-from node.pipeline.settlement.holds import list_held_messages
+from node.pipeline.settlement.records.holds import list_held_messages
+from node.pipeline.settlement.status import custodian_responses
 from node.reporting.breaks import break_texts
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.inspection.trade_trace import trace

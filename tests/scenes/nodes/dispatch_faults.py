@@ -7,7 +7,8 @@ from unittest.mock import patch
 
 from adapters.clock import epoch_microseconds
 from node.core.store import delivery_table
-from node.pipeline.settlement import dispatch_record, instructor
+from node.pipeline.settlement.dispatch import instructor
+from node.pipeline.settlement.records import dispatch_record
 
 
 def losing_records() -> AbstractContextManager[object]:

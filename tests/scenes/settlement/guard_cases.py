@@ -44,18 +44,18 @@ from node.pipeline.history.sides import open_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.preview.dry_run import DryRun
 from node.pipeline.publishing.outbox import queue_submission
-from node.pipeline.settlement import due_messages, holds
-from node.pipeline.settlement.attempts import name_attempt
-from node.pipeline.settlement.decisions import build_cancelled
-from node.pipeline.settlement.dispatch_record import decode_records
-from node.pipeline.settlement.facts import FactLoader
-from node.pipeline.settlement.holds import HoldReason, InstructionHold
-from node.pipeline.settlement.in_transit import start_transit
-from node.pipeline.settlement.inherited_instructions import mark_inherited
-from node.pipeline.settlement.instructor import SettlementInstructor
-from node.pipeline.settlement.notes import NOTE
-from node.pipeline.settlement.quarantine import Quarantine, store_quarantine
-from node.pipeline.settlement.records import find_instruction, load_instructions
+from node.pipeline.settlement.checks.facts import FactLoader
+from node.pipeline.settlement.checks.inherited_instructions import mark_inherited
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
+from node.pipeline.settlement.records import due_messages, holds
+from node.pipeline.settlement.records.attempts import name_attempt
+from node.pipeline.settlement.records.decisions import build_cancelled
+from node.pipeline.settlement.records.dispatch_record import decode_records
+from node.pipeline.settlement.records.holds import HoldReason, InstructionHold
+from node.pipeline.settlement.records.in_transit import start_transit
+from node.pipeline.settlement.records.notes import NOTE
+from node.pipeline.settlement.records.quarantine import Quarantine, store_quarantine
+from node.pipeline.settlement.records.records import find_instruction, load_instructions
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, apply_ssi_document, next_decision_number
 from node.pipeline.trade_notes.clearance import CLEARANCE, start_request, store_clearance
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind

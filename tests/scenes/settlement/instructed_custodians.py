@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from contextlib import closing
 
 from node.consortium.setup.settings import ClientSettings
-from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import FundSettlementStatus, list_settlement_statuses
 from scenes.messages.messages import report
 from scenes.messages.native_messages import split
 from scenes.nodes.network_setup import INVESTOR

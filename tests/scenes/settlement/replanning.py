@@ -3,7 +3,7 @@
 from unittest.mock import patch
 
 from node.core.store.statements import declare
-from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.dispatch.instructor import SettlementInstructor
 from scenes.nodes.scene import Scene, until
 
 _TRADES = """SELECT DISTINCT institution, trade FROM instructing JOIN outcome

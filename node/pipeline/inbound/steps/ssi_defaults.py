@@ -49,8 +49,8 @@ from node.pipeline.history.by_reference import find_pending_submissions, pair_ke
 from node.pipeline.history.references import resolve_answered
 from node.pipeline.history.sides import find_linked_sides
 from node.pipeline.inbound.steps.stated_places import with_own_places
-from node.pipeline.settlement.provisional_ssis import build_mark
-from node.pipeline.settlement.ssi_enrichment import is_part_of_chain, with_accounts
+from node.pipeline.settlement.details.provisional_ssis import build_mark
+from node.pipeline.settlement.details.ssi_enrichment import is_part_of_chain, with_accounts
 from node.pipeline.ssis.ssi import find_ssis, has_fund_ssis
 from node.pipeline.ssis.ssi_market import choose_by_terms, choose_for_market, find_rival_ssi
 

@@ -1,7 +1,7 @@
 """Mark a message whose details contradict its sender's approved SSI.
 
 The mark travels with the message, so both sides' nodes hold their instructions until a second person of the
-sender has approved the details (node.pipeline.settlement.checks).
+sender has approved the details (node.pipeline.settlement.checks.checks).
 
 One person or system must not be able to redirect a delivery. For example, an allocation names account 7002
 where the SSI has 7001. A stated place that fits two SSIs is marked too: it may be the counterparty's.

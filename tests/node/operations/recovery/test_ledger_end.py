@@ -20,7 +20,7 @@ from node.operations.recovery.mirror import (
     mark_abandoned_mirrors,
 )
 from node.operations.recovery.rebuild import adopt_generation, propose_generation
-from node.pipeline.settlement.quarantine import read_quarantine
+from node.pipeline.settlement.records.quarantine import read_quarantine
 
 
 @pytest.mark.parametrize(

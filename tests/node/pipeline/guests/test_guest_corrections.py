@@ -13,7 +13,7 @@ from scenes.nodes.scene import DAY, running, until
 from canonical.identifiers import LocalCode
 from node.consortium.network.guest import Successor
 from node.pipeline.guests.updates import GuestUpdate
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.guest_changes import list_errors
 

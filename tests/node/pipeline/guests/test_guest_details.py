@@ -11,7 +11,7 @@ from scenes.settlement.complete_ssis import approve_ssis
 from scenes.settlement.instructed_custodians import status
 
 from node.pipeline.guests.updates import GuestUpdate
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 
 OTHER = ("OTHRJPJT", "X-666")
 APPROVED = ["NEWM", "B-100", "G-700", "GCUSJPJT"]

@@ -13,8 +13,8 @@ from canonical.message import Role
 from node.core.store import journal_table
 from node.operations.rehearsal.stand_in import build_missing_messages
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.settlement.answered_conflicts import Parties
-from node.pipeline.settlement.conflicts import ConflictReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.records.answered_conflicts import Parties
 
 pytestmark = pytest.mark.heavy
 NEW, AMENDED = "T-101,NEW,F1,600", "T-101,AMEND,F1,500"

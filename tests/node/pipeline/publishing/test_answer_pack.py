@@ -12,7 +12,7 @@ from canonical.encoding import canonical_bytes
 from node.consortium.encryption.cipher import BadCiphertextError, size_class
 from node.core.store import answer_migration
 from node.pipeline.publishing.answer_pack import pack_answers, unpack_answers
-from node.pipeline.settlement.notes import NOTE, RecordedResponse
+from node.pipeline.settlement.records.notes import NOTE, RecordedResponse
 
 STATUS = (
     '{"answer":{"about":"Y%015X","reference":"%016X","statuses":[{"stage":"matched"}]},"said":"answered"}'

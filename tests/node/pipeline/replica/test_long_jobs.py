@@ -27,8 +27,8 @@ from node.pipeline.history import message_state
 from node.pipeline.publishing import workload
 from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier
-from node.pipeline.settlement import obsolete_instructions
-from node.pipeline.settlement.recovery import DispatchRecovery
+from node.pipeline.settlement.dispatch import obsolete_instructions
+from node.pipeline.settlement.recovery.recovery import DispatchRecovery
 
 TABLES = ("said", "decided", "outcome", "state", "attested")
 

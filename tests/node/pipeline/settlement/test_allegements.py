@@ -32,7 +32,7 @@ from node.core.keys.keyring import KeyRing
 from node.operations.governance.custodian_notes import build_handover, build_instructing_switch
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.capabilities import ALLEGEMENTS
-from node.pipeline.settlement import allegements
+from node.pipeline.settlement.status import allegements
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.trade_explanation import explain_with_approvals

@@ -34,7 +34,7 @@ from scenes.stores.plain_store import open_sqlite
 from adapters.link import DeliveryInDoubtError
 from node.core.store.delivery_table import queue_again
 from node.core.store.store import STORE_FILE
-from node.pipeline.settlement.obsolete_instructions import resend_current
+from node.pipeline.settlement.dispatch.obsolete_instructions import resend_current
 
 ALLOCATION = allocation("A-1", "F1")
 WATCHFUL = replace(PACE, watch=0.05)

@@ -25,7 +25,7 @@ from node.operations.governance.custodian_notes import (
 )
 from node.operations.governance.key_grants import document_grants, find_sp_keys
 from node.operations.recovery.restore import restore_store
-from node.pipeline.settlement.silent_custodians import SILENT_MINUTES_MAX
+from node.pipeline.settlement.dispatch.silent_custodians import SILENT_MINUTES_MAX
 from node.reporting.inspection.store_reader import StoreReader
 
 CUSTODIAN = custodian_settings("mt", {"MT548": "MT548", "MT545": "MT545"}, institution=INVESTOR)

@@ -28,7 +28,7 @@ from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.contracts.unsupported_fields import has_unsupported_fields
-from node.pipeline.settlement.ssi_enrichment import with_accounts
+from node.pipeline.settlement.details.ssi_enrichment import with_accounts
 from node.pipeline.ssis.ssi_input import SsiFieldsError, parse_ssi
 from node.pipeline.terms.agent_numbers import number_agents
 from node.pipeline.terms.code_lookup import MasterDataIndex

@@ -10,7 +10,7 @@ from scenes.settlement.guard_cases import PLACE, given, rows
 from canonical.identifiers import Instrument
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.shipped_markets import with_shipped_markets
-from node.pipeline.settlement.closed_days import check_closed_day
+from node.pipeline.settlement.checks.closed_days import check_closed_day
 
 TOYOTA, APPLE, TREASURY, EUROBOND = "JP3633400001", "US0378331005", "US912828YK04", "XS0104440986"
 NEW_YEARS_EVE, GOOD_FRIDAY = "2026-12-31", "2027-03-26"

@@ -17,7 +17,7 @@ from canonical.amounts import Money
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement
 from canonical.settlement.lifecycle import progress_of
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 
 WHOLE = Decimal(20_000)
 

@@ -12,14 +12,14 @@ from canonical.journal.entry import Line, Subject
 from canonical.message import Role
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
-from node.pipeline.settlement.answered_conflicts import (
+from node.pipeline.settlement.records.answered_conflicts import (
     Parties,
     find_summary_position,
     list_unanswered,
     mark_conflict,
     name_answer,
 )
-from node.pipeline.settlement.decisions import publish_decision
+from node.pipeline.settlement.records.decisions import publish_decision
 
 DAY = date(2026, 11, 20)
 

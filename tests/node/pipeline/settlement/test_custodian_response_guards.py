@@ -41,20 +41,15 @@ from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.clients.network_reports import ParsedNetworkReport
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.publishing.answer_pack import pack_answers
-from node.pipeline.settlement.contradictions import Contradiction, mark_contradicted
-from node.pipeline.settlement.custodian_responses import (
-    CustodianResponseHandler,
-    find_own_instruction,
-    queue_custodian_response,
-)
-from node.pipeline.settlement.decisions import (
+from node.pipeline.settlement.details.contradictions import Contradiction, mark_contradicted
+from node.pipeline.settlement.dispatch.silent_custodians import confirm_delivered, list_delivered
+from node.pipeline.settlement.records.decisions import (
     confirm_cancellation,
     publish_decision,
     publish_recent_decisions,
 )
-from node.pipeline.settlement.due_messages import is_due
-from node.pipeline.settlement.fund_status import build_fund_status, list_settlement_statuses
-from node.pipeline.settlement.holds import (
+from node.pipeline.settlement.records.due_messages import is_due
+from node.pipeline.settlement.records.holds import (
     BY_HAND,
     UNRECORDED,
     HoldReason,
@@ -63,11 +58,16 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
-from node.pipeline.settlement.network_reports import apply_report
-from node.pipeline.settlement.notes import CustodianResponseNote
-from node.pipeline.settlement.on_hold import is_release_due, list_releasable
-from node.pipeline.settlement.remainders import find_settled_net, list_remainders
-from node.pipeline.settlement.silent_custodians import confirm_delivered, list_delivered
+from node.pipeline.settlement.records.notes import CustodianResponseNote
+from node.pipeline.settlement.records.on_hold import is_release_due, list_releasable
+from node.pipeline.settlement.status.custodian_responses import (
+    CustodianResponseHandler,
+    find_own_instruction,
+    queue_custodian_response,
+)
+from node.pipeline.settlement.status.fund_status import build_fund_status, list_settlement_statuses
+from node.pipeline.settlement.status.network_reports import apply_report
+from node.pipeline.settlement.status.remainders import find_settled_net, list_remainders
 from node.pipeline.trade_notes.user_action import queue_user_action
 
 

@@ -6,10 +6,10 @@ from scenes.nodes.network_setup import INVESTOR
 from scenes.settlement.guard_cases import BANK, custodian, given, rows, side, ssi, table
 
 from node.pipeline.funds.records import Fund, FundChange
-from node.pipeline.settlement.checks import InstructionChecks
-from node.pipeline.settlement.dispatch import InstructionDispatcher
-from node.pipeline.settlement.holds import find_hold, format_hold
-from node.pipeline.settlement.trade_side import TradeSide
+from node.pipeline.settlement.checks.checks import InstructionChecks
+from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
+from node.pipeline.settlement.records.holds import find_hold, format_hold
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, next_decision_number
 
 OTHER, THIRD = "SAFEJPJT", "TRSTJPJT"

@@ -41,8 +41,8 @@ from node.operations.monitoring.custodian_answers import check_custodian_answers
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.statement_lines import ParsedStatement, parse_statement
-from node.pipeline.settlement.decisions import build_cancelled, is_uncancelled
-from node.pipeline.settlement.records import find_instruction
+from node.pipeline.settlement.records.decisions import build_cancelled, is_uncancelled
+from node.pipeline.settlement.records.records import find_instruction
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex

@@ -264,7 +264,9 @@ async def test_an_own_ssi_of_a_later_day_asks_although_ledger_time_stands_still(
 ):
     def advance_only_sp2(days: int) -> None:
         scene.sp2.clock = lambda: epoch_microseconds() + days * DAY_MICROSECONDS
-        monkeypatch.setattr("node.pipeline.settlement.late_releases.epoch_microseconds", scene.sp2.clock)
+        monkeypatch.setattr(
+            "node.pipeline.settlement.checks.late_releases.epoch_microseconds", scene.sp2.clock
+        )
 
     async with running(scene := build_scene(tmp_path)):
         await approve_ssis(scene, scene.sp1, BROKER, ssi("BAGTJPJT"))

@@ -11,13 +11,13 @@ from canonical.amounts import Money
 from canonical.settlement.instruction import QuantityType
 from node.core.store import instruction_table
 from node.core.store.set_aside import WorkKind, set_aside
-from node.pipeline.settlement.attempts import SENDER, attempt_instruction, name_attempt
-from node.pipeline.settlement.checks import InstructionChecks
-from node.pipeline.settlement.dismissals import record_dismissal
-from node.pipeline.settlement.dispatch import InstructionDispatcher, restore_quantity_type
-from node.pipeline.settlement.due_messages import list_due
-from node.pipeline.settlement.holds import find_hold
-from node.pipeline.settlement.trade_side import TradeSide
+from node.pipeline.settlement.checks.checks import InstructionChecks
+from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.dispatch.dismissals import record_dismissal
+from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher, restore_quantity_type
+from node.pipeline.settlement.records.attempts import SENDER, attempt_instruction, name_attempt
+from node.pipeline.settlement.records.due_messages import list_due
+from node.pipeline.settlement.records.holds import find_hold
 
 
 def build_dispatcher(case) -> InstructionDispatcher:

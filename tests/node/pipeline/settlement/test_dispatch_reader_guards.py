@@ -9,20 +9,25 @@ from scenes.settlement.guard_cases import BANK, ELSEWHERE, HERE, HOLDS, TRADE_DA
 from node.consortium.network.act_moves import MoveFirm, MoveStep
 from node.core.store import attempt_table, instruction_table
 from node.core.store.decrypted_table import last_provider
-from node.pipeline.settlement.dispatch_reader import DispatchReader, leave_to_successor
-from node.pipeline.settlement.dispatch_record import Addressee, describe_past, publish_record, start_record
-from node.pipeline.settlement.holds import format_hold, name_withdrawal
-from node.pipeline.settlement.in_transit import (
+from node.pipeline.settlement.checks.inherited_instructions import find_inherited
+from node.pipeline.settlement.dispatch.dispatch_reader import DispatchReader, leave_to_successor
+from node.pipeline.settlement.dispatch.obsolete_instructions import confirm_arrival, is_obsolete
+from node.pipeline.settlement.dispatch.pairing import publish_pairing
+from node.pipeline.settlement.records.dispatch_record import (
+    Addressee,
+    describe_past,
+    publish_record,
+    start_record,
+)
+from node.pipeline.settlement.records.holds import format_hold, name_withdrawal
+from node.pipeline.settlement.records.in_transit import (
     pass_transit,
     report_deliveries,
     review_waiting,
     would_overtake,
 )
-from node.pipeline.settlement.inherited_instructions import find_inherited
-from node.pipeline.settlement.moved_firms import apply_move
-from node.pipeline.settlement.obsolete_instructions import confirm_arrival, is_obsolete
-from node.pipeline.settlement.pairing import publish_pairing
-from node.pipeline.settlement.recovery import DispatchRecovery
+from node.pipeline.settlement.recovery.moved_firms import apply_move
+from node.pipeline.settlement.recovery.recovery import DispatchRecovery
 
 CUSTODIAN = Addressee("custodian", BANK, (b"MT541",))
 SENT, HELD = {"addressees": (CUSTODIAN,)}, {"hold": "no_custodian"}

@@ -32,8 +32,8 @@ from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, DISMISS, Opera
 from node.operations.recovery.restore import restore_store
 from node.pipeline.match_workers.recording_connection import RecordingConnection
 from node.pipeline.replica import lookahead, replica
-from node.pipeline.settlement import dispatch
-from node.pipeline.settlement.dispatch_record import DispatchRecord
+from node.pipeline.settlement.dispatch import dispatch
+from node.pipeline.settlement.records.dispatch_record import DispatchRecord
 
 NEW, REPEATED, CANCEL = "NEWM", "NEWM PDE", "CANC"
 
@@ -219,7 +219,7 @@ async def test_a_dispatched_instruction_is_cancelled_despite_a_leftover_hold(tmp
 
 
 @pytest.mark.parametrize(
-    ("failing", "left"), [("instructor._write_down", [NEW]), ("facts.was_agreed_within", [])]
+    ("failing", "left"), [("dispatch.instructor._write_down", [NEW]), ("checks.facts.was_agreed_within", [])]
 )
 async def test_a_fund_or_trade_dismissed_before_its_instruction_is_not_sent_after_a_restore(
     tmp_path: Path, failing: str, left: list[str]

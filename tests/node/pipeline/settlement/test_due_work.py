@@ -28,8 +28,8 @@ from node.pipeline.contracts.attester import Attester
 from node.pipeline.inbound.turns import IntakeTurns
 from node.pipeline.publishing.outbox import queue_custodian, queue_dispatch, queue_submission
 from node.pipeline.replica.entry_applier import EntryApplier
-from node.pipeline.settlement import due_work
-from node.pipeline.settlement.due_work import DueWorkQueue
+from node.pipeline.settlement.records import due_work
+from node.pipeline.settlement.records.due_work import DueWorkQueue
 
 MARKS = "SELECT name FROM setting WHERE name GLOB 'due/*'"
 SENT = r"(?::23G:|:19A::SETT//JPY)(\w+)"

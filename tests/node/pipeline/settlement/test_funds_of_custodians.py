@@ -16,7 +16,7 @@ from scenes.settlement.instructed_custodians import (
     with_custodians,
 )
 
-from node.pipeline.settlement.custodian_coverage import find_coverage_errors
+from node.pipeline.settlement.records.custodian_coverage import find_coverage_errors
 
 
 @pytest.fixture

@@ -15,8 +15,8 @@ from canonical.settlement.instruction import Movement
 from canonical.settlement.participants import build_side
 from canonical.settlement.quantity_type import KindDoubt
 from node.core.store.store import open_store
-from node.pipeline.settlement.holds import HoldReason, InstructionHold, awaits_release, record_hold
-from node.pipeline.settlement.quarantine import Quarantine, check_quarantine, store_quarantine
+from node.pipeline.settlement.records.holds import HoldReason, InstructionHold, awaits_release, record_hold
+from node.pipeline.settlement.records.quarantine import Quarantine, check_quarantine, store_quarantine
 
 PURCHASE = instruction(Movement.RECEIVE)  # of the manager ASMGJPJT, whose custodian is CUSTDEFF
 BANK = {"bic": "CUSTDEFF"}

@@ -32,7 +32,7 @@ from node.consortium.network.act import AdmitInstitution
 from node.consortium.network.network_file import Institution, Relationship
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.host_state import RESTORING
-from node.pipeline.settlement.release_gate import ReleaseGate
+from node.pipeline.settlement.checks.release_gate import ReleaseGate
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 

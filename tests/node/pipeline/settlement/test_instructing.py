@@ -18,7 +18,7 @@ from canonical.identifiers import FundAccount
 from canonical.message import Cancellation
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trades import load_trade_details
 from node.workflow.action_handlers.dispatcher import ActionDispatcher

@@ -10,18 +10,18 @@ from node.core.store import instruction_table
 from node.core.store.due_marks import DueWork, Task, count_marks, mark_due
 from node.core.store.set_aside import WorkItem, WorkKind, set_aside
 from node.pipeline.preview.dry_run import DryRun
-from node.pipeline.settlement.due_messages import is_due
-from node.pipeline.settlement.due_work import DueWorkQueue
-from node.pipeline.settlement.facts import TradeFacts
-from node.pipeline.settlement.final_results import was_agreed_within
-from node.pipeline.settlement.inherited_instructions import (
+from node.pipeline.settlement.checks.facts import TradeFacts
+from node.pipeline.settlement.checks.inherited_instructions import (
     keep_instruction,
     list_open_changes,
     withhold_replacement,
 )
-from node.pipeline.settlement.instructing_range import InstructingRange
-from node.pipeline.settlement.records import load_instructions
-from node.pipeline.settlement.upgrade_review import review_inherited, review_replaced
+from node.pipeline.settlement.records.due_messages import is_due
+from node.pipeline.settlement.records.due_work import DueWorkQueue
+from node.pipeline.settlement.records.final_results import was_agreed_within
+from node.pipeline.settlement.records.instructing_range import InstructingRange
+from node.pipeline.settlement.records.records import load_instructions
+from node.pipeline.settlement.recovery.upgrade_review import review_inherited, review_replaced
 
 
 @table(

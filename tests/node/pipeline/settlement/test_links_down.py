@@ -31,8 +31,8 @@ from node.cli.trace_summary import describe_held_back
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.operations.recovery.restore import restore_store
 from node.pipeline.clients.unapplied_messages import FileProgress
-from node.pipeline.settlement.queued_instructions import QueueReview
-from node.pipeline.settlement.withdrawals import list_untaken
+from node.pipeline.settlement.dispatch.queued_instructions import QueueReview
+from node.pipeline.settlement.records.withdrawals import list_untaken
 from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.trade_trace import trace
 from node.workflow.action_handlers.dispatcher import ActionDispatcher

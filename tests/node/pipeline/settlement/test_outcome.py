@@ -25,7 +25,7 @@ from scenes.settlement.settlement_views import confirmation, with_custodian
 from node.cli import why as why_command
 from node.cli.trades import add_settlement, print_trades
 from node.pipeline.clients.permissions import AccessRights, Permission
-from node.pipeline.settlement.quarantine import Quarantine, write_quarantine
+from node.pipeline.settlement.records.quarantine import Quarantine, write_quarantine
 from node.reporting.breaks.day_summary import explain_trade
 from node.reporting.inspection.trades import list_trades
 from node.reporting.trade_index.cash import CashTotals, DateRange

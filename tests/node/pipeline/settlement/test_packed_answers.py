@@ -43,8 +43,8 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.outbox import queue_casework, queue_custodian, queue_public
 from node.pipeline.replica import lookahead
 from node.pipeline.replica.announcements import AnnouncementHandler
-from node.pipeline.settlement import custodian_responses
-from node.pipeline.settlement.notes import CustodianResponseNote
+from node.pipeline.settlement.records.notes import CustodianResponseNote
+from node.pipeline.settlement.status import custodian_responses
 from node.reporting.audit.audit import audit
 
 PACK, SINGLE = EntryKind.ANSWER_PACK, EntryKind.CUSTODIAN

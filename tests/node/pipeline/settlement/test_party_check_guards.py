@@ -23,14 +23,18 @@ from canonical.settlement.next_step import Standing
 from canonical.trade import Settlement
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.message_state import MessageState, record_message
-from node.pipeline.settlement.checks import list_approvals
-from node.pipeline.settlement.contradictions import Contradiction, mark_contradicted, select_outdated
-from node.pipeline.settlement.holds import get_need
-from node.pipeline.settlement.party_check import check_parties
-from node.pipeline.settlement.profile_needs import check_needs
-from node.pipeline.settlement.provisional_ssis import build_mark, drop_refuted_ssis, without_provisional_ssis
-from node.pipeline.settlement.ssi_enrichment import enrich_instruction
-from node.pipeline.settlement.ssi_gaps import SsiGap, count_gaps, list_ssi_currencies
+from node.pipeline.settlement.checks.checks import list_approvals
+from node.pipeline.settlement.checks.party_check import check_parties
+from node.pipeline.settlement.checks.profile_needs import check_needs
+from node.pipeline.settlement.details.contradictions import Contradiction, mark_contradicted, select_outdated
+from node.pipeline.settlement.details.provisional_ssis import (
+    build_mark,
+    drop_refuted_ssis,
+    without_provisional_ssis,
+)
+from node.pipeline.settlement.details.ssi_enrichment import enrich_instruction
+from node.pipeline.settlement.details.ssi_gaps import SsiGap, count_gaps, list_ssi_currencies
+from node.pipeline.settlement.records.holds import get_need
 from node.pipeline.terms.security_kind import KIND
 
 DTC, CREST = "DTCYUS33", "CRSTGB22"

@@ -22,8 +22,8 @@ from canonical.settlement.standing_details import StandingDetail
 from canonical.settlement.statement import can_outdate, list_current
 from node.consortium.encryption.document import DocumentKind, new_document
 from node.core.store.store import open_store
-from node.pipeline.settlement.instructing_range import apply_range_notice, load_instructing_range
-from node.pipeline.settlement.notes import InstructingNotice
+from node.pipeline.settlement.records.instructing_range import apply_range_notice, load_instructing_range
+from node.pipeline.settlement.records.notes import InstructingNotice
 from node.pipeline.ssis.ssi_merge import select_current
 
 SAME = instruction(Movement.RECEIVE)

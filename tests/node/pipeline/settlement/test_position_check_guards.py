@@ -32,12 +32,14 @@ from node.core.store import instruction_table
 from node.core.store.position_key import name_position
 from node.core.store.set_aside import list_failed
 from node.core.store.store import save_setting
-from node.pipeline.settlement.advance_answers import read_stated_trade, write_marks
-from node.pipeline.settlement.answered_conflicts import Parties, list_unanswered
-from node.pipeline.settlement.checks import BasisReader
-from node.pipeline.settlement.conflicts import ConflictReader
-from node.pipeline.settlement.decisions import publish_decision
-from node.pipeline.settlement.holds import (
+from node.pipeline.settlement.checks.advance_answers import read_stated_trade, write_marks
+from node.pipeline.settlement.checks.checks import BasisReader
+from node.pipeline.settlement.checks.conflicts import ConflictReader
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER, LateReleaseGuard
+from node.pipeline.settlement.checks.rebookings import RebookingFinder
+from node.pipeline.settlement.records.answered_conflicts import Parties, list_unanswered
+from node.pipeline.settlement.records.decisions import publish_decision
+from node.pipeline.settlement.records.holds import (
     BEHIND_INSTRUCTION,
     BY_HAND,
     HoldReason,
@@ -45,10 +47,8 @@ from node.pipeline.settlement.holds import (
     raise_hold_alarms,
     record_hold,
 )
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER, LateReleaseGuard
-from node.pipeline.settlement.manual_funds import list_manual_funds, record_manual_funds
-from node.pipeline.settlement.rebookings import RebookingFinder
-from node.pipeline.settlement.records import load_instructions
+from node.pipeline.settlement.records.manual_funds import list_manual_funds, record_manual_funds
+from node.pipeline.settlement.records.records import load_instructions
 from node.pipeline.trade_notes.clearance import start_request
 from node.pipeline.trade_notes.earlier_holds import convert_earlier_holds
 

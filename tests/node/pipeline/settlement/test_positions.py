@@ -18,7 +18,7 @@ from scenes.trading.amended_trades import USUAL, Step, answer, cancel, figures, 
 from scenes.trading.touch_lists import list_causes
 
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement import instructor
+from node.pipeline.settlement.dispatch import instructor
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 

@@ -18,9 +18,9 @@ from canonical.settlement.participants import build_side
 from canonical.settlement.would_fail import lacking
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
-from node.pipeline.settlement.fund_status import describe_finding
-from node.pipeline.settlement.holds import get_need
-from node.pipeline.settlement.profile_needs import check_needs
+from node.pipeline.settlement.checks.profile_needs import check_needs
+from node.pipeline.settlement.records.holds import get_need
+from node.pipeline.settlement.status.fund_status import describe_finding
 
 BANK = {"agent": "AGNTGB2L", "account": "B-778"}
 CHAIN = BANK | {"custodian": "GLOBGB2L", "custodian_account": "OMNI"}

@@ -21,7 +21,7 @@ from canonical.settlement.lifecycle import State
 from node.consortium.setup.settings import SettingsError
 from node.operations.recovery.quarantine_steps import list_held_instructions, pair_instructions
 from node.operations.recovery.restore import restore_store
-from node.pipeline.settlement.quarantine import Quarantine, write_quarantine
+from node.pipeline.settlement.records.quarantine import Quarantine, write_quarantine
 from node.reporting.breaks.day_summary import explain_trade
 
 BEGUN = Quarantine(since=None, ssis=(INVESTOR,), users=(), sp="sp2")

@@ -16,18 +16,18 @@ from adapters.clock import SYSTEM_CLOCK, use_clock
 from canonical.settlement.next_step import Standing
 from node.core.store import attempt_table, instruction_table, moved_rows
 from node.core.store.alarms import active_alarms
-from node.pipeline.settlement.checks import InstructionChecks
-from node.pipeline.settlement.dispatch_reader import DispatchReader, leave_to_successor
-from node.pipeline.settlement.dispatch_record import Addressee, DispatchRecord, start_record
-from node.pipeline.settlement.in_transit import report_deliveries
-from node.pipeline.settlement.records import load_instructions, was_sent
-from node.pipeline.settlement.recovery import DispatchRecovery
-from node.pipeline.settlement.withdrawals import (
+from node.pipeline.settlement.checks.checks import InstructionChecks
+from node.pipeline.settlement.dispatch.dispatch_reader import DispatchReader, leave_to_successor
+from node.pipeline.settlement.records.dispatch_record import Addressee, DispatchRecord, start_record
+from node.pipeline.settlement.records.in_transit import report_deliveries
+from node.pipeline.settlement.records.records import load_instructions, was_sent
+from node.pipeline.settlement.records.withdrawals import (
     is_withdrawing,
     list_untaken,
     take_over_queued,
     withdraw_queued,
 )
+from node.pipeline.settlement.recovery.recovery import DispatchRecovery
 
 
 def microseconds(moment: str) -> int:
@@ -133,7 +133,7 @@ def test_an_instruction_does_not_wait_past_its_settlement_date(queued, now, expe
 
 def review_at_once(case) -> str:
     """Review on a node that has run, with the same SSIs and set-up, since before the trade."""
-    with patch("node.pipeline.settlement.queued_instructions.count_entries", return_value=0):
+    with patch("node.pipeline.settlement.dispatch.queued_instructions.count_entries", return_value=0):
         case.instructor.queued.note_change(case.store)
     return review(case)
 

@@ -12,7 +12,7 @@ from scenes.nodes.scene import Node, running
 from scenes.settlement.replanning import assert_plans_at_rest
 from scenes.trading.random_conversations import TARIFF, Conversation, Step
 
-from node.pipeline.settlement.holds import HOLD
+from node.pipeline.settlement.records.holds import HOLD
 
 CONVERSATIONS = int(os.environ.get("YAKUJO_CONVERSATIONS", "12"))
 STEPS = 10

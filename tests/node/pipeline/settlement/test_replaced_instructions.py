@@ -21,8 +21,8 @@ from canonical.settlement import cancellation_reasons
 from canonical.settlement.answer import Stage
 from node.core.store.store import STORE_FILE
 from node.pipeline.replica.assembly import business_date
-from node.pipeline.settlement.decisions import confirm_cancellation
-from node.pipeline.settlement.records import find_instruction
+from node.pipeline.settlement.records.decisions import confirm_cancellation
+from node.pipeline.settlement.records.records import find_instruction
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
 

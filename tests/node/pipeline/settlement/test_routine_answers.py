@@ -8,7 +8,7 @@ from scenes.nodes.scene import running
 from scenes.settlement.instructed_custodians import settled
 from scenes.stores.store_reader import open_reader
 
-from node.pipeline.settlement import instructor
+from node.pipeline.settlement.dispatch import instructor
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot
 
 LIFE = (  # the status, the state that follows, whether the fund is planned, and whether it is indexed

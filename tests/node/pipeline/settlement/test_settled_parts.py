@@ -19,7 +19,7 @@ from adapters.clock import epoch_microseconds
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.cards import SetupError
 from node.operations.governance.custodian_notes import build_phone_cancellation
-from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.trade_index.index import TradeIndex
 

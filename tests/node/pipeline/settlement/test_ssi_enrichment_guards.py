@@ -28,16 +28,20 @@ from canonical.settlement.disclosed_ssis import DisclosedSsi, name_fund
 from canonical.settlement.instruction import CounterpartyClaim, Movement, SettlementInstruction
 from canonical.trade import Settlement
 from node.core.store.due_marks import DueWork, Task
-from node.pipeline.settlement.contradictions import has_outdated_ssi, list_contradicted, list_contradictions
-from node.pipeline.settlement.guest_details import (
+from node.pipeline.settlement.checks.missing_details import list_failing_differences
+from node.pipeline.settlement.checks.party_check import review_parties
+from node.pipeline.settlement.details.contradictions import (
+    has_outdated_ssi,
+    list_contradicted,
+    list_contradictions,
+)
+from node.pipeline.settlement.details.guest_details import (
     check_guest_details,
     differs_from_guest_ssi,
     is_sponsors_deviation,
 )
-from node.pipeline.settlement.missing_details import list_failing_differences
-from node.pipeline.settlement.own_indicators import check_stamp_status
-from node.pipeline.settlement.party_check import review_parties
-from node.pipeline.settlement.ssi_enrichment import (
+from node.pipeline.settlement.details.own_indicators import check_stamp_status
+from node.pipeline.settlement.details.ssi_enrichment import (
     enrich_instruction,
     list_deviations,
     with_accounts,

@@ -24,7 +24,7 @@ from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction
 from node.core.store.store import STORE_FILE
-from node.pipeline.settlement.dispatch_record import decode_records, encode_record, start_record
+from node.pipeline.settlement.records.dispatch_record import decode_records, encode_record, start_record
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

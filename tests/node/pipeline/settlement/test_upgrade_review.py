@@ -18,8 +18,8 @@ from node.core.store.store import STORE_FILE
 from node.operations.governance.custodian_notes import build_phone_cancellation
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.fund_status import list_settlement_statuses
-from node.pipeline.settlement.inherited_instructions import keep_instruction
+from node.pipeline.settlement.checks.inherited_instructions import keep_instruction
+from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.reporting.breaks.settlement_exceptions import list_exceptions
 from node.reporting.inspection.store_reader import StoreReader
 

@@ -24,7 +24,7 @@ from node.operations.governance.decisions import read_decisions
 from node.operations.governance.staff_acts import load_note
 from node.operations.proofs.disclosure import read_proven_content
 from node.operations.proofs.export import prove
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER
 from node.reporting.inspection.rule_proposals import list_others_drafts
 from node.workflow.action_handlers import rule_signatures
 

@@ -29,7 +29,7 @@ from adapters.links.http.call import HttpError
 from canonical.trade import Settlement, SettlementSide
 from node.core.store.store import STORE_FILE
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.settlement.decisions import publish_recent_decisions
+from node.pipeline.settlement.records.decisions import publish_recent_decisions
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 

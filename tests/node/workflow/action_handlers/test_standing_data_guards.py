@@ -33,7 +33,7 @@ from node.operations.governance.staff_acts import REASON_CHARACTERS_MAX
 from node.operations.governance.statements import build_statement
 from node.pipeline.guests.records import list_guest_changes
 from node.pipeline.publishing.outbox import queue_public
-from node.pipeline.settlement.late_releases import ADVANCE_ANSWER
+from node.pipeline.settlement.checks.late_releases import ADVANCE_ANSWER
 from node.pipeline.ssis.ssi import apply_ssi_document, has_ssis, list_pending_changes
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.workflow.action_handlers import ssi_changes

@@ -32,7 +32,7 @@ from canonical.settlement.annotations import list_settlements
 from canonical.settlement.instruction import Movement
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
-from node.pipeline.settlement.contradictions import OutdatedInstruction
+from node.pipeline.settlement.details.contradictions import OutdatedInstruction
 from node.pipeline.trade_view.drafts import Draft
 from node.reporting.breaks.due_revisions import DueRevision
 from node.workflow.trade_actions.offers import (

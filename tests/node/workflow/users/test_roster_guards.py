@@ -25,7 +25,7 @@ from node.pipeline.clients.people_records import (
     PeopleRecord,
     PeopleStep,
 )
-from node.pipeline.settlement.quarantine import Quarantine, write_quarantine
+from node.pipeline.settlement.records.quarantine import Quarantine, write_quarantine
 from node.workflow.action_handlers import people_requests
 from node.workflow.action_handlers.dispatcher import HANDLERS
 from node.workflow.action_handlers.people_requests import handle_decision, handle_proposal
