@@ -20,7 +20,7 @@ from node.onboarding.new_client.sample_check import find_draft_problems, find_ma
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.enrolment.sample_codes import infer_counterparty_codes
 from node.operations.enrolment.sample_guests import GUEST_COLUMNS, list_guest_rows
-from node.web.page import export
+from node.web.page.shell import export
 
 PROBLEMS_SHOWN_MAX = 20
 

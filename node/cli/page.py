@@ -29,7 +29,7 @@ from node.pipeline.clients.people_records import PeopleAction, PeopleProposal, P
 from node.pipeline.clients.permissions import PageRole
 from node.reporting.inspection.store_reader import open_reader
 from node.reporting.inspection.user_activity import UserActivity, list_user_activity
-from node.web.page.export import csv_bytes, text
+from node.web.page.shell.export import csv_bytes, text
 from node.workflow.users.files import PersonSettings, load_user_settings, user_file
 from node.workflow.users.origins import list_origins
 from node.workflow.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password

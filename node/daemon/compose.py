@@ -105,8 +105,8 @@ from node.reporting.inspection.heartbeat import (
 from node.reporting.inspection.liveness import report_life
 from node.reporting.trade_index.background_update import purge_destroyed_days
 from node.web.api.service import ApiService, build_api
-from node.web.page.api_exports import export_for_api
 from node.web.page.child import PageSupervisor
+from node.web.page.reports.api_exports import export_for_api
 from node.workflow.action_handlers import notes
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.protocol import HandlerContext

@@ -34,5 +34,5 @@ This question has one mechanism. Extend it, and add no second one.
 
 What was confirmed?
     `confirmations` derives each trade confirmation from the agreed record and the sent instruction, for
-    page, spreadsheet and guests' receipts (node.web.page.guest_receipts).
+    page, spreadsheet and guests' receipts (node.web.page.notices.guest_receipts).
 """

@@ -42,8 +42,8 @@ from node.trials.demo.market import BROKER, MANAGER_A, DemoFirm
 from node.trials.demo.random_trades import DemoTradeGenerator
 from node.trials.demo.scenario import DemoPayload
 from node.web.api.work_queue import read_whole_queue
-from node.web.page.notice_digest import NoticeDigest, list_tasks, write_mail
-from node.web.page.renderer import get_translator
+from node.web.page.notices.notice_digest import NoticeDigest, list_tasks, write_mail
+from node.web.page.shell.renderer import get_translator
 
 FUNDS_MAX: Final = 5
 _FATES: Final = ("differing", "agreed", "alone", "agreed", "agreed")  # of five trades; D affirms all

@@ -29,13 +29,13 @@ from node.pipeline.clients.client import clear_mapping_cache
 from node.reporting.inspection.store_reader import KnownRules, load_current_network
 from node.reporting.trade_index.background_update import index_updater
 from node.web.api.query_runner import QueryRunner
-from node.web.page.change_watcher import StoreChangeWatcher
-from node.web.page.guest_mail import GuestMail
-from node.web.page.node_client import ActionClient
-from node.web.page.notice_sender import NoticeSender
+from node.web.page.notices.guest_mail import GuestMail
+from node.web.page.notices.notice_sender import NoticeSender
+from node.web.page.shell.change_watcher import StoreChangeWatcher
+from node.web.page.shell.node_client import ActionClient
+from node.web.page.shell.sources import PageData
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
-from node.web.page.sources import PageData
 from node.workflow.action_handlers.protocol import ResponseEnvelope
 from node.workflow.users.roster import build_roster
 from node.workflow.users.sessions import PageSessions, session_lifetime

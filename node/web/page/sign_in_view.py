@@ -17,8 +17,10 @@ from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.settlement.records.quarantine import read_quarantine
-from node.web.page import affirm_view, confirmations_view, guest_mail
-from node.web.page.access import (
+from node.web.page.notices import guest_mail
+from node.web.page.notices.guest_mail import NOTICE, SPONSOR
+from node.web.page.queue import affirm_view
+from node.web.page.shell.access import (
     FORM_BYTES_MAX,
     SESSION_ENDED,
     Form,
@@ -27,10 +29,10 @@ from node.web.page.access import (
     redirect_page,
     safe_local_path,
 )
-from node.web.page.guest_mail import NOTICE, SPONSOR
-from node.web.page.node_client import OFFLINE, ActionClient
-from node.web.page.renderer import render_page
-from node.web.page.views import Viewer
+from node.web.page.shell.node_client import OFFLINE, ActionClient
+from node.web.page.shell.renderer import render_page
+from node.web.page.shell.views import Viewer
+from node.web.page.trade import confirmations_view
 from node.workflow.action_handlers.protocol import ActionStatus
 from node.workflow.users.files import fold_name
 from node.workflow.users.guest_users import is_at_guest, split_login

@@ -1,6 +1,6 @@
 """The page's routes: all views, inside their common layout.
 
-To add a view (see node.web.page.views), add its module to `PageSite.views`.
+To add a view (see node.web.page.shell.views), add its module to `PageSite.views`.
 """
 
 import asyncio
@@ -21,53 +21,36 @@ from node.pipeline.tables.base import limits
 from node.reporting.books import book_items
 from node.web.api.operation import FIRM_PATH
 from node.web.api.query_worker import UNREADABLE_DAY
-from node.web.page import (
+from node.web.page.home import desk_view, operator_view, today_view, touches_view
+from node.web.page.notices.notices_view import NoticePages
+from node.web.page.queue import affirm_view, bulk_view, item_actions_view
+from node.web.page.queue.queue_table import TodayQuery
+from node.web.page.reports import audit_view, cash_view, compare_view, reports_view, trades_view
+from node.web.page.rules import recurring_view, rule_changes_view, tariff_sheet, tariffs_view
+from node.web.page.send import layouts_view, proposed_uploads_view, questions_view, rejected_view, upload_view
+from node.web.page.settings import funds_view, ssi_view
+from node.web.page.settings.guests_view import GuestPages
+from node.web.page.settings.people_view import PeoplePages
+from node.web.page.shell import form_replies
+from node.web.page.shell.access import Form, safe_local_path
+from node.web.page.shell.change_watcher import StoreChangeWatcher
+from node.web.page.shell.desk_routes import add_desk_access
+from node.web.page.shell.guest_routes import GUEST_PATHS, add_guest_access
+from node.web.page.shell.node_client import OFFLINE, ActionClient
+from node.web.page.shell.previews import RecentPreviews
+from node.web.page.shell.renderer import HTML, load_templates, render_page
+from node.web.page.shell.sources import PageData
+from node.web.page.shell.views import PageView, Viewer, ViewResult
+from node.web.page.sign_in_view import SignInPages
+from node.web.page.trade import (
     actions_view,
-    affirm_view,
     approvals_view,
-    audit_view,
-    bulk_view,
-    cash_view,
-    compare_view,
     confirmations_view,
     correct_view,
-    desk_view,
-    form_replies,
-    funds_view,
-    item_actions_view,
-    layouts_view,
     notes_view,
-    operator_view,
     proposals_view,
-    proposed_uploads_view,
-    questions_view,
-    recurring_view,
-    rejected_view,
-    reports_view,
-    rule_changes_view,
-    ssi_view,
-    tariff_sheet,
-    tariffs_view,
-    today_view,
-    touches_view,
     trade_view,
-    trades_view,
-    upload_view,
 )
-from node.web.page.access import Form, safe_local_path
-from node.web.page.change_watcher import StoreChangeWatcher
-from node.web.page.desk_routes import add_desk_access
-from node.web.page.guest_routes import GUEST_PATHS, add_guest_access
-from node.web.page.guests_view import GuestPages
-from node.web.page.node_client import OFFLINE, ActionClient
-from node.web.page.notices_view import NoticePages
-from node.web.page.people_view import PeoplePages
-from node.web.page.previews import RecentPreviews
-from node.web.page.queue_table import TodayQuery
-from node.web.page.renderer import HTML, load_templates, render_page
-from node.web.page.sign_in_view import SignInPages
-from node.web.page.sources import PageData
-from node.web.page.views import PageView, Viewer, ViewResult
 
 LANGUAGE_SECONDS = 365 * 24 * 3_600
 _MEGABYTE = 1_000_000

@@ -63,7 +63,7 @@ def _backend(queries: QueryRunner, rights: dict[str, AccessRights], desk: Any) -
 
 
 def _export(*arguments: Any):
-    from node.web.page.api_exports import export_for_api  # noqa: PLC0415 - earlier releases lack it
+    from node.web.page.reports.api_exports import export_for_api  # noqa: PLC0415 - earlier releases lack it
 
     return export_for_api(*arguments)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from canonical.message import Kind
 from node.pipeline.replica.assembly import business_date
-from node.web.page.node_client import ActionClient
+from node.web.page.shell.node_client import ActionClient
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from scenes.nodes.memory_ledger import MemoryLedger

@@ -18,14 +18,14 @@ from adapters.links.http.limits import HttpLimits
 from adapters.links.http.server import HttpServer, ListenAddress
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.clients.permissions import Permission
-from node.web.page import views
-from node.web.page.change_watcher import StoreChangeWatcher
-from node.web.page.guest_mail import GuestMail
-from node.web.page.node_client import ActionClient
+from node.web.page.notices.guest_mail import GuestMail
+from node.web.page.shell import views
+from node.web.page.shell.change_watcher import StoreChangeWatcher
+from node.web.page.shell.node_client import ActionClient
+from node.web.page.shell.sources import PageData
+from node.web.page.shell.views import PageView, Viewer
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
-from node.web.page.sources import PageData
-from node.web.page.views import PageView, Viewer
 from node.workflow.users.passwords import ScryptCost
 from node.workflow.users.sessions import PageSessions, session_lifetime
 from scenes.nodes.http_scene import listening

@@ -3,7 +3,7 @@
 import asyncio
 import re
 
-from node.web.page.node_client import ActionClient
+from node.web.page.shell.node_client import ActionClient
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from scenes.page.page_browser import Browser, Page

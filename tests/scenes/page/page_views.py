@@ -14,11 +14,11 @@ from urllib.parse import parse_qsl
 from adapters.links.http.call import HttpRequest, HttpResponse, current_client
 from node.consortium.setup.page_settings import PageSettings
 from node.web.api.query_runner import QueryRunner
-from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.shell.change_watcher import StoreChangeWatcher
+from node.web.page.shell.sources import PageData
+from node.web.page.shell.views import PageView, Viewer
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.site import PageSite
-from node.web.page.sources import PageData
-from node.web.page.views import PageView, Viewer
 from node.workflow.users.sessions import PageSessions
 from node.workflow.users.user import User
 from scenes.nodes.scene import Node

@@ -24,7 +24,7 @@ from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_
 from node.pipeline.publishing.outbox import queue_public
 from node.web.api.query_runner import QueryRunner
 from node.web.api.service import build_routes
-from node.web.page.sources import PageData
+from node.web.page.shell.sources import PageData
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.users.roster import Roster
 from node.workflow.users.user import User

@@ -136,7 +136,7 @@ OWNERS = {
         "adapters/formats/delimited/workbook_xls.py",
         "adapters/formats/delimited/workbook_numbers.py",
         "node/workflow/uploads/template.py",
-        "node/web/page/workbook.py",  # writes the exports
+        "node/web/page/shell/workbook.py",  # writes the exports
         "node/trials/bench/width_inputs.py",  # writes an upload
     ),
     "pkcs11": ("node/core/keys/pkcs11.py",),

@@ -27,8 +27,8 @@ from node.trials.demo.providers import DemoProvider
 from node.trials.demo.tour.entry import PARTY, RIVAL, EntryReading, compare_readings, shows_privacy
 from node.trials.demo.tour.steps import Providers, read_steps
 from node.trials.ports import claim_ports
-from node.web.page.access import PageAccess, safe_local_path
-from node.web.page.renderer import HEADERS, HTML, get_translator
+from node.web.page.shell.access import PageAccess, safe_local_path
+from node.web.page.shell.renderer import HEADERS, HTML, get_translator
 from node.web.page.site import choose_language, serve_static
 from node.workflow.users.sessions import PageSessions, Way
 

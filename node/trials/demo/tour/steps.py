@@ -14,7 +14,7 @@ from node.trials.demo.colleagues import CLERKS, TEAM_LEADS, Colleague
 from node.trials.demo.market import BROKER, DemoFirm
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.tour.trades import BREAK, CONFLICT, ROUNDED, TourTrade
-from node.web.page import rule_changes_view
+from node.web.page.rules import rule_changes_view
 
 _ENDED: Final = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 _ROUNDING_SIDES: Final = (BROKER.lei, ROUNDED[0].manager.lei)

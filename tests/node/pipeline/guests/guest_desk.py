@@ -17,7 +17,7 @@ from scenes.settlement.instructed_custodians import status
 from scenes.stores.archiving import Archiver
 
 from node.pipeline.guests.updates import GuestUpdate
-from node.web.page.sources import PageData
+from node.web.page.shell.sources import PageData
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 ADDRESS = "ops@hinoki.example"

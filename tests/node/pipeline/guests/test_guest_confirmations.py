@@ -72,7 +72,7 @@ async def test_each_change_names_the_confirmation_that_it_replaces(tmp_path):
 
 
 async def test_a_day_is_paged_and_shown_to_no_other_guest(tmp_path, monkeypatch):
-    monkeypatch.setattr("node.web.page.confirmations_view.TRADES_AT_ONCE", 1)
+    monkeypatch.setattr("node.web.page.trade.confirmations_view.TRADES_AT_ONCE", 1)
     async with guest_desk(tmp_path, name="=Hinoki <b>") as desk:
         host, other = (
             desk.host,

@@ -17,7 +17,7 @@ from node.consortium.setup.monitoring_settings import AlarmSettings, MailSetting
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.guest_mail_alarm import check_guest_mail
 from node.pipeline.guests.updates import GuestUpdate
-from node.web.page.guest_mail import GuestMail
+from node.web.page.notices.guest_mail import GuestMail
 from node.workflow.users.roster import RECEIPTS_FILE, SIGN_INS
 
 

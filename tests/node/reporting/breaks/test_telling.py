@@ -30,7 +30,7 @@ from node.reporting.breaks.unlinked_rejections import group_rejections
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
-from node.web.page.trade_timeline import build_timeline
+from node.web.page.trade.trade_timeline import build_timeline
 
 HOUR = 3_600_000_000  # microseconds
 

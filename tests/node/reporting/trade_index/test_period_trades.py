@@ -21,8 +21,8 @@ from node.reporting.stats.period_figures import PeriodFigures, select_trades, su
 from node.reporting.stats.period_trades import Fail, Period, PeriodCounter, PeriodTrade
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
-from node.web.page.renderer import get_translator
-from node.web.page.report_tables import ReportWording
+from node.web.page.reports.report_tables import ReportWording
+from node.web.page.shell.renderer import get_translator
 
 DAY, BY = date(2026, 11, 20), time(9, 20)
 

@@ -23,8 +23,8 @@ from node.consortium.network.guest import Guest
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.replica.assembly import business_date
-from node.web.page.guest_mail import GuestMail
-from node.web.page.sources import PageData
+from node.web.page.notices.guest_mail import GuestMail
+from node.web.page.shell.sources import PageData
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SETTINGS, SENDER, ADDRESS = "/settings/guests", "trades@sp1.example", "ops@hinoki.example"

@@ -22,8 +22,8 @@ from canonical.rules import Rules
 from node.core.keys.keyring import KeyRing
 from node.operations.governance.signing_requests import SigningRequest, build_signing_request, sign_request
 from node.web.api.query_runner import QueryRunner
-from node.web.page.change_watcher import StoreChangeWatcher
-from node.web.page.sources import PageData
+from node.web.page.shell.change_watcher import StoreChangeWatcher
+from node.web.page.shell.sources import PageData
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 SINCE = current_time().date() + timedelta(days=30)

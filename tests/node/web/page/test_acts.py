@@ -29,8 +29,8 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.page import trade_view
-from node.web.page.actions_view import ActionPanel
+from node.web.page.trade import trade_view
+from node.web.page.trade.actions_view import ActionPanel
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.action_handlers.protocol import ActionRequest, ActionStatus
 

@@ -36,7 +36,7 @@ from adapters.links.http.call import HttpError
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.assembly import business_date
-from node.web.page import workbook
+from node.web.page.shell import workbook
 from node.workflow.action_handlers import approvals
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
@@ -262,7 +262,7 @@ async def test_the_exports_have_a_row_for_each_changed_value(day: Day, monkeypat
         ("Tanaka", "Suzuki", "Commission", 50_000),
         ("Tanaka", "Suzuki", "Net amount", 56_965_691),
     ]
-    monkeypatch.setattr("node.web.page.audit_view.ENTRIES_MAX", 2)
+    monkeypatch.setattr("node.web.page.reports.audit_view.ENTRIES_MAX", 2)
     book = CalamineWorkbook.from_filelike(io.BytesIO(await download(node, "/audit.xlsx", "ja")))
     header, *cells = book.get_sheet_by_name("監査").to_python()
     assert {row[0] for row in cells} == set(range(1, len(day.cases) + 5))

@@ -4,7 +4,7 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 
 from node.reporting.trade_index.cash import CashTotals
-from node.web.page.cash_view import CashPage, DayCash, FundCash
+from node.web.page.reports.cash_view import CashPage, DayCash, FundCash
 
 DAY = date(2026, 11, 25)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.web.page.change_tables import sum_net_change, sum_paid_change, tabulate_changes
+from node.web.page.trade.change_tables import sum_net_change, sum_paid_change, tabulate_changes
 from node.workflow.trade_actions.preview import FigureChange
 
 

@@ -11,8 +11,8 @@ import pytest
 from scenes.nodes.scene import until
 
 from node.core.store.store import STORE_FILE, open_store, read_store, save_setting
-from node.web.page import change_watcher
-from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.shell import change_watcher
+from node.web.page.shell.change_watcher import StoreChangeWatcher
 
 Followed = tuple[StoreChangeWatcher, sqlite3.Connection, list[sqlite3.Connection]]
 """What follows a store, who writes to it, and each connection that the first has opened."""

@@ -20,7 +20,7 @@ from scenes.page.page_views import AT, viewing
 from scenes.tooling.fixed_date import TRADE_DAY
 from scenes.tooling.named_rows import table
 
-from node.web.page.renderer import link_trades
+from node.web.page.shell.renderer import link_trades
 
 pytestmark = pytest.mark.starts_at(TRADE_DAY)
 OTHER_NUMBERS = re.compile(

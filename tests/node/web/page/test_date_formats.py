@@ -15,8 +15,8 @@ from scenes.trading.random_days import plan_days, send_days
 
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.search_query import parse_search_line
-from node.web.page import renderer
-from node.web.page.day_fields import parse_day
+from node.web.page.shell import renderer
+from node.web.page.shell.day_fields import parse_day
 
 DAY = date(2026, 11, 5)
 MONTH = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"
@@ -71,7 +71,7 @@ def kind_of(link: str) -> str:
 
 def test_no_template_has_a_native_date_field():
     """A native field would show the browser's format, whatever the page's language."""
-    templates = (Path(renderer.__file__).parent / "templates").glob("*.html")
+    templates = (Path(renderer.__file__).parents[1] / "templates").glob("*.html")
     assert [one.name for one in templates if re.search(r'(type|kind)="date', one.read_text("utf-8"))] == []
 
 

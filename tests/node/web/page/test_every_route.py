@@ -15,8 +15,8 @@ from scenes.page.page_views import sources_of
 
 from adapters.links.http.call import Route
 from node.pipeline.clients.permissions import Permission
+from node.web.page.shell.views import PageView
 from node.web.page.sign_in_view import SECOND_FACTOR_PATH
-from node.web.page.views import PageView
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 MARK = "Toyota"  # stands on each page that shows something of the trade

@@ -11,9 +11,9 @@ from scenes.page.page_users import cookie_of, let_in
 from adapters.links.http.call import HttpError, HttpRequest, http_error
 from node.consortium.setup.page_settings import PageSettings
 from node.web.api.query_worker import UNREADABLE_DAY
-from node.web.page import export
-from node.web.page.access import PageAccess
-from node.web.page.export import csv_response
+from node.web.page.shell import export
+from node.web.page.shell.access import PageAccess
+from node.web.page.shell.export import csv_response
 
 
 async def test_a_file_breaks_off_where_the_sign_in_ends(tmp_path: Path):

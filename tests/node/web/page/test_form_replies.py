@@ -15,7 +15,7 @@ from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 from scenes.tooling.waits import until
 
-from node.web.page import form_replies
+from node.web.page.shell import form_replies
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 PEOPLE, EDITOR = "/settings/people", f"/rules/tariffs/{BROKER}"

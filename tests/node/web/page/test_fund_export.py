@@ -28,8 +28,9 @@ from scenes.page.page_views import PageViewer, viewing
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index import search_totals
 from node.web.api.trades import load_trade_details
-from node.web.page import trades_view, workbook
-from node.web.page.export import table_response
+from node.web.page.reports import trades_view
+from node.web.page.shell import workbook
+from node.web.page.shell.export import table_response
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 from node.workflow.trade_actions.corrections import build_correction
 from node.workflow.trade_actions.party_state import load_party_state

@@ -16,8 +16,8 @@ from scenes.page.page_views import sources_of
 
 from node.consortium.setup.page_settings import ApprovalSettings, PageSettings
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.page.approvals_view import list_lapse_notices
-from node.web.page.views import Viewer
+from node.web.page.shell.views import Viewer
+from node.web.page.trade.approvals_view import list_lapse_notices
 from node.workflow.action_handlers import approvals
 from node.workflow.action_handlers.lapses import list_lapses
 from node.workflow.action_handlers.protocol import ActionStatus

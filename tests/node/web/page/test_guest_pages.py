@@ -314,7 +314,7 @@ async def test_a_failed_mail_raises_an_alarm_for_a_while(provider: Provider, mon
 
 
 async def test_a_deferred_link_is_sent_again(provider: Provider, monkeypatch):
-    monkeypatch.setattr("node.web.page.guest_mail.LINK_PAUSES", (0.01,))
+    monkeypatch.setattr("node.web.page.notices.guest_mail.LINK_PAUSES", (0.01,))
     guest = new_guest(name="Momo", lei=None, bic="MOMOJPJT", addresses=("late@momo.example",))
     await add_guests(provider.scene, provider.scene.sp1, guest)
     await provider.settle()

@@ -6,8 +6,8 @@ from canonical.message import Role
 from canonical.rules import SETTLEMENT_FIELDS
 from node.reporting.breaks.break_groups import format_both_values
 from node.reporting.breaks.reasons import FieldMismatch
-from node.web.page.digits import FigureSegment
-from node.web.page.fund_figures import build_figure_row
+from node.web.page.shell.digits import FigureSegment
+from node.web.page.trade.fund_figures import build_figure_row
 
 
 @pytest.mark.parametrize("field", [*SETTLEMENT_FIELDS, "account", "instrument", "client_order"])

@@ -23,8 +23,8 @@ from scenes.page.page_users import let_in, person
 from scenes.page.page_views import sources_of
 
 from adapters.clock import current_time
-from node.web.page.access import csrf_token
-from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.shell.access import csrf_token
+from node.web.page.shell.change_watcher import StoreChangeWatcher
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module")]

@@ -14,7 +14,7 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.parameters import FundExportQuery
 from node.web.api.query_runner import QueryRunner
-from node.web.page.api_exports import export_for_api
+from node.web.page.reports.api_exports import export_for_api
 
 
 @pytest.fixture
@@ -31,7 +31,7 @@ def is_open(monkeypatch: pytest.MonkeyPatch) -> dict[TradeIndex, bool]:
             super().close()
             states[self] = False
 
-    monkeypatch.setattr("node.web.page.sources.TradeIndex", RecordedIndex)
+    monkeypatch.setattr("node.web.page.shell.sources.TradeIndex", RecordedIndex)
     return states
 
 

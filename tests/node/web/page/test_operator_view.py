@@ -22,7 +22,7 @@ from node.consortium.setup.settings import load_valid_settings
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
 from node.reporting.inspection.store_reader import open_reader
-from node.web.page.operator_view import RejectionLine, build_node_page
+from node.web.page.home.operator_view import RejectionLine, build_node_page
 from node.workflow.users.user import User
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -14,8 +14,8 @@ from scenes.trading.amended_trades import figures, notice, report
 from scenes.trading.corrected_tariffs import AT_10, Case, case, plain, scene
 
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, RevisedFund
-from node.web.page.queue_columns import total_revisions
-from node.web.page.renderer import get_translator
+from node.web.page.queue.queue_columns import total_revisions
+from node.web.page.shell.renderer import get_translator
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["browser", "case", "firms", "scene"]

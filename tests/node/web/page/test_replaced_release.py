@@ -8,7 +8,7 @@ import pytest
 from scenes.page.page_browser import served_page
 from scenes.page.page_users import let_in
 
-from node.web.page import renderer
+from node.web.page.shell import renderer
 
 
 @pytest.fixture

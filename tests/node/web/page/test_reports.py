@@ -35,7 +35,7 @@ from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats import period_trades
 from node.reporting.stats.report_builder import StatsQuery, build_report
-from node.web.page import reports_view
+from node.web.page.reports import reports_view
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 SATO = person("sato", BROKER)

@@ -9,8 +9,8 @@ from scenes.nodes.network_setup import BROKER, INVESTOR
 
 from canonical.base import Model
 from node.core.rules.document import RulesDocument
-from node.web.page.renderer import get_translator
-from node.web.page.rule_labels import RuleValue, label_rule, list_changed_rules
+from node.web.page.rules.rule_labels import RuleValue, label_rule, list_changed_rules
+from node.web.page.shell.renderer import get_translator
 
 
 def keys_of(kind: Any, path: str = "") -> Iterator[str]:

@@ -16,10 +16,10 @@ from canonical.rules.charges import Band, Tariff
 from canonical.security import SecurityKind
 from canonical.trade import OrderFormat
 from node.core.rules.document import load_rules
-from node.web.page.tariff_cells import BAND_COLUMNS, TARIFF_COLUMNS
-from node.web.page.tariff_form import apply_draft, draft_rules, edit_rows, read_draft
-from node.web.page.tariff_sheet import ImportedTariffs, export_tariffs, import_tariffs
-from node.web.page.tariff_table import TariffParser
+from node.web.page.rules.tariff_cells import BAND_COLUMNS, TARIFF_COLUMNS
+from node.web.page.rules.tariff_form import apply_draft, draft_rules, edit_rows, read_draft
+from node.web.page.rules.tariff_sheet import ImportedTariffs, export_tariffs, import_tariffs
+from node.web.page.rules.tariff_table import TariffParser
 
 CONF = Path(__file__).parents[4] / "conf"
 CODES = (

@@ -24,7 +24,7 @@ from scenes.trading.calculated_trades import AT_10_BP, allocation, execution, in
 from canonical.rules import Rules
 from node.operations.governance.signing_requests import SigningRequest
 from node.pipeline.funds.directory import FundDirectory
-from node.web.page import rule_changes_view
+from node.web.page.rules import rule_changes_view
 
 pytestmark = pytest.mark.asyncio
 EDITOR = f"/rules/tariffs/{BROKER}"

@@ -17,7 +17,7 @@ from scenes.page.page_views import viewing
 
 from node.consortium.setup.settings import ClientSettings
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.page.renderer import get_translator
+from node.web.page.shell.renderer import get_translator
 from node.workflow.trade_actions.bulk import BulkAction, Exclusion, IncludedTrade, review_trades
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -24,11 +24,11 @@ from node.consortium.setup.monitoring_settings import AlarmSettings, MailSetting
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.notice_alarm import check_user_notices
 from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
-from node.web.page import notice_sender
-from node.web.page.notice_digest import NoticeDigest, NoticeTask, write_post
-from node.web.page.notice_sender import NoticeSender
-from node.web.page.queue_table import load_firm_queue
-from node.web.page.renderer import get_translator
+from node.web.page.notices import notice_sender
+from node.web.page.notices.notice_digest import NoticeDigest, NoticeTask, write_post
+from node.web.page.notices.notice_sender import NoticeSender
+from node.web.page.queue.queue_table import load_firm_queue
+from node.web.page.shell.renderer import get_translator
 
 AFTERNOON = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)  # the trades are due at 23:59:59 in Tokyo, 14:59:59 UTC
 PATH, DOWN = "/settings/notices", {b"greeting": b"421 down"}

@@ -37,7 +37,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE, delete_index
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueQuery, WorkQueueReader, load_work_queue
-from node.web.page import queue_table
+from node.web.page.queue import queue_table
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

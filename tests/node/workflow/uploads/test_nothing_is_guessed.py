@@ -19,7 +19,7 @@ from uploading import NETWORK, answered, confirmed, empty_view, errors, open_top
 from adapters.clock import current_time
 from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.tables.base.questions import Question
-from node.web.page.renderer import get_translator
+from node.web.page.shell.renderer import get_translator
 from node.workflow.uploads.plausibility import find_warnings
 from node.workflow.uploads.preview import Preview, Upload, preview_upload
 from node.workflow.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save

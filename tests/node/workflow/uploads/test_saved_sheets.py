@@ -22,8 +22,8 @@ from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.clients.stored_upload import unpack_upload
 from node.pipeline.terms.code_lookup import MasterDataIndex
 from node.reporting.breaks.japanese_problems import translate_problem
-from node.web.page.renderer import get_translator
-from node.web.page.upload_preview import describe
+from node.web.page.send.upload_preview import describe
+from node.web.page.shell.renderer import get_translator
 
 HEAD = ["銘柄コード", "売買", "約定日", "受渡日", "単価", "ファンド", "数量"]
 COMMON = ["7203", "買", "2026/11/20", "2026/11/25"]

@@ -20,8 +20,8 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.tables.base.questions import Question
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.web.page.renderer import get_translator
-from node.web.page.upload_preview import describe
+from node.web.page.send.upload_preview import describe
+from node.web.page.shell.renderer import get_translator
 from node.workflow.uploads.preview import Preview, Upload, preview_upload
 
 NETWORK = founded(SERVED, also=("F3",))
