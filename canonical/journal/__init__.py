@@ -24,6 +24,6 @@ This question has one mechanism. Extend it, and add no second one.
 Does a firm's own message contradict an agreed trade?
     One pure rule (`conflicts`) over the deal's journal (node.core.store.journal_table). The hold
     (node.pipeline.settlement.checks.conflicts), the answers (node.pipeline.contracts.conflict_answers) and
-    Today (node.reporting.breaks.conflict_items) read it. A message that is not applied reaches the journal as
-    stances against what it may mean (node.pipeline.inbound.doubts).
+    Today (node.reporting.breaks.queue.conflict_items) read it. A message that is not applied reaches the
+    journal as stances against what it may mean (node.pipeline.inbound.doubts).
 """

@@ -13,7 +13,7 @@ from node.operations.enrolment.terms import propose_terms
 from node.operations.rehearsal.readiness import FirmReport, Readiness
 from node.operations.rehearsal.rehearse import rehearse
 from node.operations.rehearsal.report_files import remove_report, save_report
-from node.reporting.breaks.cures import name_cause
+from node.reporting.breaks.touches.cures import name_cause
 
 _RELATIONSHIPS_SHOWN_MAX = 4
 _OWN_ACCOUNT = re.compile(r":16R:FIAC\b.*?(:97.::SAFE/\S+)", re.DOTALL)

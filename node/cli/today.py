@@ -23,10 +23,10 @@ from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.settings import SettingsError
 from node.core.keys.errors import KeyFileError
 from node.core.keys.keyring import KeyRing
+from node.reporting.breaks.base.models import Acts, OpenCause, Today, Words
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem, WorkQueue
 from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
-from node.reporting.breaks.models import Acts, OpenCause, Today, Words
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
-from node.reporting.breaks.settlement_items import SENDING_GROUP
+from node.reporting.breaks.queue.settlement_items import SENDING_GROUP
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.trade_index.index import TradeIndex
 

@@ -19,9 +19,9 @@ from node.cli.fitted_console import FittedConsole
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
 from node.cli.trade_texts import ONCE_AGREED, describe_origin, name_status
 from node.pipeline.trade_view.trade_ids import find_parties
-from node.reporting.breaks.models import SettlementState
-from node.reporting.breaks.trade_settlement import read_settlement_state
-from node.reporting.breaks.values import in_percent
+from node.reporting.breaks.agreed_trades.trade_settlement import read_settlement_state
+from node.reporting.breaks.base.models import SettlementState
+from node.reporting.breaks.base.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.trades import TradeRow, list_trades
 from node.reporting.inspection.typed_names import escape_non_utf8

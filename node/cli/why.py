@@ -27,11 +27,11 @@ from node.cli.today import (
 )
 from node.cli.trade_texts import ONCE_AGREED, describe_origin
 from node.pipeline.history.waiting_messages import list_named
-from node.reporting.breaks.break_groups import DAYS
-from node.reporting.breaks.break_texts import for_screen
-from node.reporting.breaks.models import FigurePair, TradeExplanation
-from node.reporting.breaks.reasons import Kind
-from node.reporting.breaks.values import format_price, format_value
+from node.reporting.breaks.base.models import FigurePair, TradeExplanation
+from node.reporting.breaks.base.values import format_price, format_value
+from node.reporting.breaks.open_trades.break_groups import DAYS
+from node.reporting.breaks.open_trades.break_texts import for_screen
+from node.reporting.breaks.open_trades.reasons import Kind
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.typed_names import TraceNotFoundError, escape_non_utf8
 from node.reporting.trade_index.file import IndexUnusableError

@@ -26,8 +26,8 @@ from scenes.tooling.virtual_time import VirtualLoop
 
 from canonical.contracts import NEWEST
 from node.consortium.setup.settings import ClientSettings
+from node.reporting.breaks.base.models import Words
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
-from node.reporting.breaks.models import Words
 from node.reporting.trade_index.index import TradeIndex
 
 CONF = Path(__file__).parents[2] / "conf" / "clients"

@@ -30,7 +30,7 @@ from adapters.clock import SYSTEM_CLOCK
 from adapters.link import Delivery
 from canonical.contracts import NEWEST
 from node.consortium.network.guest import Guest
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.workflow.trade_actions.available_actions import find_available_actions
 from node.workflow.users.guest_users import list_guest_users
 

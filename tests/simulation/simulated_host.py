@@ -47,9 +47,9 @@ from node.operations.recovery.backup_start import restore_node_store
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
 from node.pipeline.publishing.unconfirmed_blocks import TABLES
 from node.pipeline.replica.assembly import build_replica
+from node.reporting.breaks.base.models import TradeExplanation
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.reporting.breaks.day_summary import explain_trade
-from node.reporting.breaks.models import TradeExplanation
-from node.reporting.breaks.queue_models import QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import Trace
 from node.reporting.inspection.trade_trace import trace

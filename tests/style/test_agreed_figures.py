@@ -17,7 +17,7 @@ OTHER_CLASSES = (  # read `Tolerance.holds`, or whether a proof or a conflict ho
     "node/operations/enrolment/tolerance_list.py",  # whose figure a firm wants to settle
     "node/operations/rehearsal/proposed_terms.py",  # the same
     "node/cli/verify.py",
-    "node/reporting/breaks/queue_models.py",
+    "node/reporting/breaks/base/queue_models.py",
 )
 
 

@@ -19,7 +19,7 @@ from week_setup import Setup, describe_ssi, type_command
 from week_traffic import Firm
 
 from adapters.clock import current_time
-from node.reporting.breaks.queue_models import CureKind, CureOffer
+from node.reporting.breaks.base.queue_models import CureKind, CureOffer
 
 ROUNDS_MAX = 8  # a cure can uncover the next, and rules need both firms in turn
 

@@ -36,12 +36,12 @@ from adapters.link import Delivery
 from node.consortium.network.guest import Guest
 from node.consortium.setup.page_settings import Act
 from node.core.store.instruction_table import find_row
-from node.reporting.breaks.cures import CURES
-from node.reporting.breaks.models import SettlementState
-from node.reporting.breaks.position_items import LATE_GROUP
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
-from node.reporting.breaks.touches import list_touches
-from node.reporting.breaks.trade_settlement import read_settlement_state
+from node.reporting.breaks.agreed_trades.trade_settlement import read_settlement_state
+from node.reporting.breaks.base.models import SettlementState
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.queue.position_items import LATE_GROUP
+from node.reporting.breaks.touches.cures import CURES
+from node.reporting.breaks.touches.touches import list_touches
 from node.web.api.trades import load_trade_details
 from node.workflow.action_handlers.protocol import ActionStatus
 from node.workflow.trade_actions.available_actions import find_available_actions

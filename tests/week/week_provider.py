@@ -37,7 +37,7 @@ from node.daemon import compose
 from node.daemon.periodic_tasks import TaskIntervals
 from node.pipeline.inbound import intake
 from node.pipeline.inbound.part_assembly import HEAD_SECONDS
-from node.reporting.breaks.queue_models import QueueItem, WorkQueue
+from node.reporting.breaks.base.queue_models import QueueItem, WorkQueue
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader

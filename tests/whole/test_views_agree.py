@@ -14,7 +14,7 @@ from simulation_plan import draw_desk_plan
 
 from adapters.clock import current_time
 from node.reporting.breaks.day_summary import summarize_day
-from node.reporting.breaks.settlement_queue import list_settlement_problems
+from node.reporting.breaks.queue.settlement_queue import list_settlement_problems
 from node.reporting.breaks.settlement_search import find_task_trades
 from node.reporting.stats.touch_figures import TouchCounter
 from node.reporting.trade_index.cash import DateRange

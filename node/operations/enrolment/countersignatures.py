@@ -15,7 +15,7 @@ from node.operations.enrolment.request import (
 )
 from node.operations.enrolment.signed_terms import TermsStatus, classify_terms, is_outdated, iter_kept_terms
 from node.operations.enrolment.terms_document import TERMS_MAX
-from node.reporting.breaks.relationship_items import list_missing_signatures
+from node.reporting.breaks.queue.relationship_items import list_missing_signatures
 
 
 def request_signatures(folder: Path, sp: str, state: NetworkState, firms: Collection[str]) -> Iterator[str]:

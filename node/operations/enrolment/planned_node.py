@@ -32,7 +32,7 @@ from node.pipeline.funds.records import FundChange
 from node.pipeline.preview.dry_run import DryRun, scratch_run
 from node.pipeline.ssis.ssi import DETAILS_MAX, SsiProposal, list_ssis
 from node.pipeline.terms.counterparty_codes import find_firm
-from node.reporting.breaks.relationship_items import list_missing_signatures
+from node.reporting.breaks.queue.relationship_items import list_missing_signatures
 from node.reporting.inspection.store_reader import load_current_state, open_reader
 
 

@@ -44,8 +44,8 @@ from node.operations.rehearsal.stage import RehearsalStage, SampleOrigin
 from node.operations.rehearsal.stand_in import add_details
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.table_client import TableClient
-from node.reporting.breaks.cures import describe_cure
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.touches.cures import describe_cure
 
 _RULES: Final = Rules(deadlines=Deadlines(allege_at_once=True))
 _REJECTED_BYTES_MAX: Final = 100_000

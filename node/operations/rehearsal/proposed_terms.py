@@ -1,7 +1,8 @@
 """Choose the terms of one relationship: what Today would offer for its samples, within both firms' limits.
 
-The cures are those of node.reporting.breaks.rule_offers. Because terms are signed before the first trade, the
-rounding term comes before any break, and a price that one firm states with fewer decimals is covered too.
+The cures are those of node.reporting.breaks.touches.rule_offers. Because terms are signed before the first
+trade, the rounding term comes before any break, and a price that one firm states with fewer decimals is
+covered too.
 """
 
 from collections.abc import Mapping, Set
@@ -17,8 +18,8 @@ from node.operations.rehearsal.assumptions import Assumptions
 from node.operations.rehearsal.rounded_prices import build_price_term
 from node.operations.rehearsal.sample_run import SampleRun
 from node.pipeline.settlement.details.ssi_gaps import list_ssi_currencies
-from node.reporting.breaks.rule_offers import find_rounding_cure
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.touches.rule_offers import find_rounding_cure
 
 
 class TermsChoice(NamedTuple):

@@ -6,7 +6,7 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from node.core.rules.rule_cures import RuleCure
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
 
 EXAMPLES_MAX: Final = 5
 

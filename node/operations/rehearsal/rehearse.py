@@ -33,9 +33,9 @@ from node.operations.rehearsal.samples import GUESTS_ADVICE, Progress, Samples
 from node.operations.rehearsal.stage import RehearsalStage
 from node.operations.rehearsal.stand_in_accounts import describe_missing_accounts, list_funds_without_account
 from node.pipeline.settlement.details.ssi_gaps import describe_gaps
-from node.reporting.breaks.cures import RULE_CAUSES
-from node.reporting.breaks.relationship_items import list_missing_signatures
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.queue.relationship_items import list_missing_signatures
+from node.reporting.breaks.touches.cures import RULE_CAUSES
 
 MARKETS_MAX: Final = 50
 _TERMS_MAY_END: Final = {*RULE_CAUSES, TouchCause.CHARGES, TouchCause.PRICE}

@@ -12,7 +12,7 @@ from node.onboarding.new_client.client_files import DRAFTS_FOLDER
 from node.operations.enrolment.planned_node import PlannedNode
 from node.operations.rehearsal.input_digests import digest_inputs
 from node.operations.rehearsal.readiness import EXAMPLES_MAX, Readiness, join_examples
-from node.reporting.breaks.cures import name_cause
+from node.reporting.breaks.touches.cures import name_cause
 
 
 class ReadinessSummary(BaseModel):

@@ -36,15 +36,15 @@ from node.operations.rehearsal.stand_in import (
 from node.operations.rehearsal.trade_names import NamedTrades, name_accepted
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.settlement.status.fund_status import list_settlement_statuses
-from node.reporting.breaks.cures import (
+from node.reporting.breaks.base.touch_causes import Touch, TouchCause
+from node.reporting.breaks.touches.cures import (
     RULE_CAUSES,
     describe_cure,
     describe_rule_advice,
     name_cause,
 )
-from node.reporting.breaks.message_touches import classify_problems
-from node.reporting.breaks.rule_offers import find_step_cure
-from node.reporting.breaks.touch_causes import Touch, TouchCause
+from node.reporting.breaks.touches.message_touches import classify_problems
+from node.reporting.breaks.touches.rule_offers import find_step_cure
 
 
 class AgreeingStep(NamedTuple):

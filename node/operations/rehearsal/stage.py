@@ -24,8 +24,8 @@ from node.pipeline.settlement.records.holds import BY_HAND
 from node.pipeline.settlement.records.records import find_instruction
 from node.pipeline.settlement.status.fund_status import describe_finding, list_settlement_statuses
 from node.pipeline.terms.security_kind import KIND
-from node.reporting.breaks.touch_causes import Touch, TouchCause
-from node.reporting.breaks.touches import list_touches
+from node.reporting.breaks.base.touch_causes import Touch, TouchCause
+from node.reporting.breaks.touches.touches import list_touches
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import to_printable
 from node.reporting.trade_index.index import TradeIndex

@@ -44,6 +44,6 @@ Is a response without a reference a resend?
     node.pipeline.inbound.steps.resent_responses compares it with the `earlier_responses`.
 Has a rejected or waiting trade been sent again?
     `same_trade` compares its outline (`trade_outline`) with a later message.
-    node.reporting.breaks.resubmissions ends one queue item for each resend, and
+    node.reporting.breaks.rejections.resubmissions ends one queue item for each resend, and
     node.pipeline.inbound.unknown_codes.restatements keeps a new code from booking both.
 """

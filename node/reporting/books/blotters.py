@@ -28,8 +28,8 @@ from node.pipeline.tables.link_file import (
     describe_cell,
 )
 from node.pipeline.tables.standing_answers import StandingAnswers
-from node.reporting.breaks.book_models import BlotterSummary, UnreadRow
-from node.reporting.breaks.problem_texts import describe_problem
+from node.reporting.breaks.base.book_models import BlotterSummary, UnreadRow
+from node.reporting.breaks.rejections.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader
 
 UNREAD_LISTED_MAX: Final = 100

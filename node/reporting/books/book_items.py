@@ -11,18 +11,18 @@ from typing import Final
 from canonical.release.finding import DUPLICATE
 from node.consortium.network_state.market_rules import clock_for_security
 from node.reporting.books.results import BooksResult, load_result
-from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.book_models import (
+from node.reporting.breaks.base.bilingual_text import join_words, words
+from node.reporting.breaks.base.book_models import (
     BookDifference,
     BooksState,
     BooksStatus,
     TradeLineState,
 )
+from node.reporting.breaks.base.dismissals import build_item_key, drop_dismissed
+from node.reporting.breaks.base.models import WaitsFor, Words
+from node.reporting.breaks.base.queue_models import QueueCause, QueuedTrade, QueueItem
 from node.reporting.breaks.book_texts import describe_difference
-from node.reporting.breaks.dismissals import build_item_key, drop_dismissed
-from node.reporting.breaks.models import WaitsFor, Words
-from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import NO_NAME, QueueItemBuilder
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.trade_index.index import TradeIndex
 

@@ -20,8 +20,8 @@ from node.reporting.books.figures import (
     sum_quantities,
 )
 from node.reporting.books.pairing import UnpairedLines, group_by_trade, pair_off
-from node.reporting.breaks.book_models import BookDifferenceKind as Kind
-from node.reporting.breaks.book_models import TradeLineState as State
+from node.reporting.breaks.base.book_models import BookDifferenceKind as Kind
+from node.reporting.breaks.base.book_models import TradeLineState as State
 
 
 class FundMismatch(NamedTuple):

@@ -10,14 +10,14 @@ from canonical.currencies import MINOR_UNITS
 from canonical.trade import Side
 from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.reporting.books.comparison import FundMismatch
-from node.reporting.breaks.book_models import (
+from node.reporting.breaks.base.book_models import (
     BookDifference,
     ComparedLine,
     DifferingFund,
     TradeLineState,
     rank_difference,
 )
-from node.reporting.breaks.dismissals import build_item_key
+from node.reporting.breaks.base.dismissals import build_item_key
 
 LINES_MAX: Final = 20  # of each side of a difference
 AT_REST: Final = (TradeLineState.AGREED, TradeLineState.INSTRUCTED)

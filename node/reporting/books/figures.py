@@ -19,8 +19,8 @@ from canonical.amounts import plain, total
 from canonical.currencies import MINOR_UNITS
 from canonical.journal.assignment import ROUNDING_UNITS
 from node.pipeline.tables.blotters.book_rows import BookRow
-from node.reporting.breaks.book_models import BookDifferenceKind as Kind
-from node.reporting.breaks.book_models import TradeLineState
+from node.reporting.breaks.base.book_models import BookDifferenceKind as Kind
+from node.reporting.breaks.base.book_models import TradeLineState
 
 PRICE_ROUNDING_MAX: Final = Decimal("0.00005")  # of the price
 _PRICE_DECIMALS_MIN: Final = 2

@@ -20,7 +20,7 @@ from node.reporting.books.figures import (
     sum_gross,
     sum_quantities,
 )
-from node.reporting.breaks.book_models import TradeLineState
+from node.reporting.breaks.base.book_models import TradeLineState
 
 _NEIGHBOURS: Final = 2  # tried on each side of a trade's amount, which keeps the work linear
 _RUN_MAX: Final = 100  # fills; a trade with more is compared in the sum

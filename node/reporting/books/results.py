@@ -17,7 +17,7 @@ from node.core.store.store import STORE_FILE, read_store
 from node.pipeline.clients.blotter_folder import READ, UNREAD, BlotterFolder
 from node.pipeline.trade_view.store_snapshot import StoreSnapshot, has_marks
 from node.reporting.books.trade_lines import ComparedMarks, iter_changed_trades
-from node.reporting.breaks.book_models import BookDifference, BooksState, BooksStatus
+from node.reporting.breaks.base.book_models import BookDifference, BooksState, BooksStatus
 from node.reporting.inspection.store_reader import StoreReader
 
 RESULT: Final = ("result", ".json")

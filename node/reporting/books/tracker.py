@@ -31,7 +31,7 @@ from node.reporting.books.figures import TradedShare, sum_quantities
 from node.reporting.books.late_rows import add_late_rows
 from node.reporting.books.results import MARKS, RESULT, BooksResult, parse_result
 from node.reporting.books.trade_lines import ComparedMarks, TradeLineReader, iter_changed_trades
-from node.reporting.breaks.book_models import BooksState, BooksStatus, TradeLineState
+from node.reporting.breaks.base.book_models import BooksState, BooksStatus, TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade

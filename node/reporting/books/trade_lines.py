@@ -28,7 +28,7 @@ from node.pipeline.trade_view.store_snapshot import StoreSnapshot
 from node.pipeline.trade_view.trade_summary import TradeSummary, TradeView, read_named_trades
 from node.reporting.books.figures import TradedShare
 from node.reporting.books.open_lines import read_open_rows
-from node.reporting.breaks.book_models import TradeLineState
+from node.reporting.breaks.base.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index_entry import LedgerTimeCache
 

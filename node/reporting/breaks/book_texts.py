@@ -3,15 +3,15 @@
 from typing import Final
 
 from canonical.diagnosis.written import grouped
-from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.book_models import (
+from node.reporting.breaks.base.bilingual_text import join_words, words
+from node.reporting.breaks.base.book_models import (
     BookDifference,
     BookDifferenceKind,
     DifferingFund,
     TradeLineState,
 )
-from node.reporting.breaks.break_texts import field_name
-from node.reporting.breaks.models import Words
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.open_trades.break_texts import field_name
 
 _FUNDS_NAMED: Final = 3
 _ONE_SIDED: Final = (BookDifferenceKind.NOT_BOOKED, BookDifferenceKind.NOT_AGREED)

@@ -13,16 +13,11 @@ from typing import Any, NamedTuple, TypeVar
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
-from node.reporting.breaks.allegement_items import ALLEGEMENT_GROUP
-from node.reporting.breaks.backlog import read_backlog
-from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.break_groups import group_breaks, suggest_correction
-from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
-from node.reporting.breaks.causes import ROWS_MAX, describe_break, list_differing_figures
-from node.reporting.breaks.correction_rows import build_correction_rows
-from node.reporting.breaks.counterparty_timing import describe_timing
-from node.reporting.breaks.delays import describe_delay, list_delays
-from node.reporting.breaks.models import (
+from node.reporting.breaks.agreed_trades.settlement_fails import GONE, list_settlement_fails
+from node.reporting.breaks.agreed_trades.uninstructed_money import describe_uninstructed
+from node.reporting.breaks.agreed_trades.unknown_answers import list_unknown_answers
+from node.reporting.breaks.base.bilingual_text import join_words, words
+from node.reporting.breaks.base.models import (
     Acts,
     FigurePair,
     OpenCause,
@@ -32,19 +27,24 @@ from node.reporting.breaks.models import (
     WaitsFor,
     Words,
 )
-from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
-from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer, read_open_trade
+from node.reporting.breaks.base.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
+from node.reporting.breaks.base.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
+from node.reporting.breaks.open_trades.backlog import read_backlog
+from node.reporting.breaks.open_trades.break_groups import group_breaks, suggest_correction
+from node.reporting.breaks.open_trades.break_texts import describe_deal, field_name, format_headline
+from node.reporting.breaks.open_trades.causes import ROWS_MAX, describe_break, list_differing_figures
+from node.reporting.breaks.open_trades.correction_rows import build_correction_rows
+from node.reporting.breaks.open_trades.counterparty_timing import describe_timing
+from node.reporting.breaks.open_trades.delays import describe_delay, list_delays
+from node.reporting.breaks.open_trades.open_trade_reader import OpenTradeReader, build_viewer, read_open_trade
 from node.reporting.breaks.outcome import describe_outcome, list_further_steps, list_trade_items
-from node.reporting.breaks.position_items import LATE_GROUP
-from node.reporting.breaks.queue_item_builder import NO_NAME, QueueItemBuilder
-from node.reporting.breaks.queue_models import Backlog, QueueCause, QueueItem, WorkQueue
-from node.reporting.breaks.settlement_fails import GONE, list_settlement_fails
-from node.reporting.breaks.statement_items import DOUBLE_GROUP
-from node.reporting.breaks.uninstructed_money import describe_uninstructed
-from node.reporting.breaks.unknown_answers import list_unknown_answers
-from node.reporting.breaks.unlinked_rejections import group_rejections
-from node.reporting.breaks.unresolved_rejections import track_rejections
-from node.reporting.breaks.unsettled_items import UNSETTLED_GROUP
+from node.reporting.breaks.queue.allegement_items import ALLEGEMENT_GROUP
+from node.reporting.breaks.queue.position_items import LATE_GROUP
+from node.reporting.breaks.queue.queue_item_builder import NO_NAME, QueueItemBuilder
+from node.reporting.breaks.queue.statement_items import DOUBLE_GROUP
+from node.reporting.breaks.queue.unlinked_rejections import group_rejections
+from node.reporting.breaks.queue.unsettled_items import UNSETTLED_GROUP
+from node.reporting.breaks.rejections.unresolved_rejections import track_rejections
 from node.reporting.breaks.verdicts import TradeVerdict, decide_verdict, list_verdicts
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_trade_ids

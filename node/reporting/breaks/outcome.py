@@ -11,10 +11,11 @@ from canonical.result import TradeStatus
 from node.pipeline.history.trade_results import find_last
 from node.pipeline.settlement.status.fund_status import list_settlement_statuses
 from node.pipeline.trade_view.own_terms import find_record, role_in
-from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.book_texts import describe_difference
-from node.reporting.breaks.dismissals import drop_dismissed
-from node.reporting.breaks.models import (
+from node.reporting.breaks.agreed_trades.settlement_fails import classify_turn
+from node.reporting.breaks.agreed_trades.trade_settlement import format_totals, read_settlement
+from node.reporting.breaks.base.bilingual_text import join_words, words
+from node.reporting.breaks.base.dismissals import drop_dismissed
+from node.reporting.breaks.base.models import (
     Acts,
     AgreedTerms,
     FirmOutcome,
@@ -24,19 +25,18 @@ from node.reporting.breaks.models import (
     WaitsFor,
     Words,
 )
-from node.reporting.breaks.open_trade import OTHER, OpenTrade
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_items import build_break_item
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, total_by_currency
-from node.reporting.breaks.revision_items import build_revision_item
-from node.reporting.breaks.settlement_fails import classify_turn
-from node.reporting.breaks.settlement_items import describe_manual
-from node.reporting.breaks.settlement_queue import SettlementQueue
-from node.reporting.breaks.trade_settlement import format_totals, read_settlement
-from node.reporting.breaks.unlinked_rejections import build_rejection_item
-from node.reporting.breaks.unresolved_rejections import list_trade_rejections
+from node.reporting.breaks.base.open_trade import OTHER, OpenTrade
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem, total_by_currency
+from node.reporting.breaks.book_texts import describe_difference
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.queue_items import build_break_item
+from node.reporting.breaks.queue.revision_items import build_revision_item
+from node.reporting.breaks.queue.settlement_items import describe_manual
+from node.reporting.breaks.queue.settlement_queue import SettlementQueue
+from node.reporting.breaks.queue.unlinked_rejections import build_rejection_item
+from node.reporting.breaks.queue.waiting_items import list_waiting_items
+from node.reporting.breaks.rejections.unresolved_rejections import list_trade_rejections
 from node.reporting.breaks.verdicts import TradeVerdict
-from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.trade_index.trades import IndexedTrade
 
 _STATEMENTS = (

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from adapters.clock import monotonic
-from node.reporting.breaks.queue_models import QueueItem, WorkQueue
-from node.reporting.breaks.trade_settlement import read_settlement_state
+from node.reporting.breaks.agreed_trades.trade_settlement import read_settlement_state
+from node.reporting.breaks.base.queue_models import QueueItem, WorkQueue
 from node.reporting.breaks.verdicts import name_trades
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

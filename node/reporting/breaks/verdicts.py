@@ -12,8 +12,8 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import NamedTuple
 
-from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.queue_models import QueueItem, WorkQueue
+from node.reporting.breaks.base.models import WaitsFor
+from node.reporting.breaks.base.queue_models import QueueItem, WorkQueue
 
 
 class TradeVerdict(NamedTuple):

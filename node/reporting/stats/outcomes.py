@@ -11,7 +11,7 @@ from canonical.message import Kind, Role
 from canonical.problems import Rule
 from canonical.result import Status
 from node.pipeline.history.trade_results import ResultHeader
-from node.reporting.breaks.reasons import classify_cause
+from node.reporting.breaks.open_trades.reasons import classify_cause
 
 
 class _Part(BaseModel):

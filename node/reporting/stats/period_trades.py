@@ -16,7 +16,7 @@ from adapters.clock import monotonic
 from node.core.store import outcome_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.final_counts import MatchCutoffs
 from node.reporting.stats.outcome_counter import TradeCount, count_each_trade

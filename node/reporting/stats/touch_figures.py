@@ -19,14 +19,14 @@ from typing import Final
 from canonical.guest_ids import is_guest_id
 from canonical.identifiers import Lei
 from node.core.base.output_model import OutputModel
-from node.reporting.breaks.cure_advice import choose_advice
-from node.reporting.breaks.cures import name_cause
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.open_touches import list_open_touches
-from node.reporting.breaks.queue_models import CureKind, QueueItem
-from node.reporting.breaks.settlement_queue import list_settlement_problems
-from node.reporting.breaks.touch_causes import Touch, TouchCause
-from node.reporting.breaks.touches import TouchReader
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import CureKind, QueueItem
+from node.reporting.breaks.base.touch_causes import Touch, TouchCause
+from node.reporting.breaks.queue.settlement_queue import list_settlement_problems
+from node.reporting.breaks.touches.cure_advice import choose_advice
+from node.reporting.breaks.touches.cures import name_cause
+from node.reporting.breaks.touches.open_touches import list_open_touches
+from node.reporting.breaks.touches.touches import TouchReader
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex

@@ -1,6 +1,6 @@
 """Mark the trades whose history may have a touch, so that nobody has to read the history of all others.
 
-A mark only selects: node.reporting.breaks.trade_touches decides what counts, and for which firm.
+A mark only selects: node.reporting.breaks.touches.trade_touches decides what counts, and for which firm.
 """
 
 import json

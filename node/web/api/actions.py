@@ -15,8 +15,8 @@ from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.preview.models import ActionPreview
 from node.pipeline.settlement.records.decisions import DECISIONS
 from node.pipeline.trade_view.sides import list_cancelled_funds
-from node.reporting.breaks.conflict_items import describe_messages
-from node.reporting.breaks.queue_models import ConflictMessage
+from node.reporting.breaks.base.queue_models import ConflictMessage
+from node.reporting.breaks.queue.conflict_items import describe_messages
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.operation import ApiCall, operation, or_404
 from node.web.api.parameters import NoParameters

@@ -7,15 +7,15 @@ from typing import Final
 
 from node.core.rules.rule_cures import format_limits
 from node.core.store.archived_days import skip_if_unreadable
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.cures import CURES, name_cause
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.open_trade import OpenTrade
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import CureOffer, QueueItem
-from node.reporting.breaks.rule_offers import RuleOffer, get_recent_days, list_rule_offers
-from node.reporting.breaks.touch_causes import Touch
-from node.reporting.breaks.touches import TouchesPendingError, TouchReader
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.open_trade import OpenTrade
+from node.reporting.breaks.base.queue_models import CureOffer, QueueItem
+from node.reporting.breaks.base.touch_causes import Touch
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.touches.cures import CURES, name_cause
+from node.reporting.breaks.touches.rule_offers import RuleOffer, get_recent_days, list_rule_offers
+from node.reporting.breaks.touches.touches import TouchesPendingError, TouchReader
 from node.reporting.inspection.rule_proposals import list_pending_signatures, list_rule_proposals
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.data_offers import list_data_offers

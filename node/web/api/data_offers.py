@@ -18,17 +18,22 @@ from node.consortium.securities.markets import HOME_CURRENCIES
 from node.pipeline.settlement.details.ssi_gaps import get_place, load_gaps, select_current
 from node.pipeline.ssis.ssi import list_ssis
 from node.pipeline.ssis.ssi_input import format_ssi, mark_ssi
-from node.reporting.breaks.bilingual_text import join_words, words
-from node.reporting.breaks.cures import CURES
-from node.reporting.breaks.dismissals import build_item_key
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import CureKind, CureOffer, QueueCause, QueueItem
-from node.reporting.breaks.rejections import build_rejection_key
-from node.reporting.breaks.ssi_holds import SsiHold, list_asked_trades, list_held_trades, list_ssi_holds
-from node.reporting.breaks.touch_causes import TouchCause
-from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
-from node.reporting.breaks.waiting_items import describe_fund_step
+from node.reporting.breaks.agreed_trades.ssi_holds import (
+    SsiHold,
+    list_asked_trades,
+    list_held_trades,
+    list_ssi_holds,
+)
+from node.reporting.breaks.base.bilingual_text import join_words, words
+from node.reporting.breaks.base.dismissals import build_item_key
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import CureKind, CureOffer, QueueCause, QueueItem
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.unlinked_rejections import QUESTIONS_PATH
+from node.reporting.breaks.queue.waiting_items import describe_fund_step
+from node.reporting.breaks.rejections.rejections import build_rejection_key
+from node.reporting.breaks.touches.cures import CURES
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.unknown_codes import list_awaited_codes
 from node.reporting.trade_index.index import TradeIndex

@@ -12,7 +12,7 @@ from adapters.links.http.call import http_error
 from adapters.messages import TEXTS
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import PageRole, Permission
-from node.reporting.breaks.queue_models import QueueFilter, QueueItem
+from node.reporting.breaks.base.queue_models import QueueFilter, QueueItem
 from node.reporting.breaks.settlement_search import narrow_search
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

@@ -15,11 +15,11 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.guests.records import GuestChange, list_guest_changes
 from node.pipeline.history.waiting_messages import list_institutions
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.dismissals import build_item_key
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
-from node.reporting.breaks.unlinked_rejections import REJECTED_PATH
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.dismissals import build_item_key
+from node.reporting.breaks.base.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.unlinked_rejections import REJECTED_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.actions import dispatch
 from node.web.api.operation import ApiCall, operation

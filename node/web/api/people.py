@@ -11,9 +11,9 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.people_changes import PeopleChange, list_people_changes
 from node.pipeline.clients.people_records import PeopleAction, list_people_records
 from node.pipeline.clients.permissions import PageRole
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
 from node.web.api.actions import dispatch
 from node.web.api.operation import ApiCall, operation
 from node.web.api.parameters import NoParameters

@@ -8,10 +8,10 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.ssis.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserAction
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
-from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.api.queue_rules import list_rule_changes

@@ -5,14 +5,14 @@ from collections.abc import Iterator, Sequence
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import outcome_table
 from node.pipeline.trade_notes.case import TradeCase
-from node.reporting.breaks.assignments import find_assignments, is_in_force
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import (
+from node.reporting.breaks.base.assignments import find_assignments, is_in_force
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.models import WaitsFor
+from node.reporting.breaks.base.queue_models import (
     QueueCause,
     QueueItem,
 )
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 from node.workflow.action_handlers.notes import NoteThread, load_note_thread

@@ -5,10 +5,10 @@ from datetime import date, datetime, time, timedelta
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.market_drift import list_cycle_departures
-from node.reporting.breaks.bilingual_text import join_words, untranslated, words
-from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
-from node.reporting.breaks.queue_item_builder import END_OF_DAY, NO_NAME, QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.base.bilingual_text import join_words, untranslated, words
+from node.reporting.breaks.base.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.base.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import END_OF_DAY, NO_NAME, QueueItemBuilder
 from node.reporting.inspection.rule_proposals import (
     RULE_SIGNATURE,
     list_declined,

@@ -5,22 +5,22 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from node.reporting.books.book_items import add_book_items
-from node.reporting.breaks.book_models import BooksStatus
-from node.reporting.breaks.dismissals import drop_dismissed
-from node.reporting.breaks.incomplete_items import list_incomplete_items
-from node.reporting.breaks.lost_message_items import LostMessageItems
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
-from node.reporting.breaks.relationship_items import list_relationship_items
-from node.reporting.breaks.revision_items import RevisionItems
-from node.reporting.breaks.settlement_items import list_unknown_answer_items
-from node.reporting.breaks.settlement_queue import SettlementQueue
-from node.reporting.breaks.ssi_items import (
+from node.reporting.breaks.base.book_models import BooksStatus
+from node.reporting.breaks.base.dismissals import drop_dismissed
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.queue.incomplete_items import list_incomplete_items
+from node.reporting.breaks.queue.lost_message_items import LostMessageItems
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.relationship_items import list_relationship_items
+from node.reporting.breaks.queue.revision_items import RevisionItems
+from node.reporting.breaks.queue.settlement_items import list_unknown_answer_items
+from node.reporting.breaks.queue.settlement_queue import SettlementQueue
+from node.reporting.breaks.queue.ssi_items import (
     list_gap_items,
     list_market_items,
 )
-from node.reporting.breaks.unresolved_rejections import UnresolvedRejections
-from node.reporting.breaks.waiting_items import list_waiting_items
+from node.reporting.breaks.queue.waiting_items import list_waiting_items
+from node.reporting.breaks.rejections.unresolved_rejections import UnresolvedRejections
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 from node.web.api.guests import list_guest_change_items

@@ -12,10 +12,10 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.stored_upload import unpack_upload
 from node.pipeline.trade_notes.endings import ProposalEnd, read_ending
 from node.pipeline.trade_notes.user_action import UserAction
-from node.reporting.breaks.bilingual_text import words
-from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.base.bilingual_text import words
+from node.reporting.breaks.base.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.action_handlers.action_messages import list_proposed
 from node.workflow.trade_actions.approval import DAYS_BACK

@@ -12,8 +12,8 @@ from canonical.answer import Answer
 from canonical.message import Message
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.models import Today
-from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.base.models import Today
+from node.reporting.breaks.base.queue_models import WorkQueue
 from node.reporting.inspection import securities
 from node.reporting.stats.report import FiguresReport
 from node.reporting.stats.touch_figures import TouchReport

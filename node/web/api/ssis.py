@@ -17,7 +17,7 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.ssis import ssi
 from node.pipeline.ssis.ssi_input import format_ssi
 from node.pipeline.ssis.ssi_merge import MergedSsis, SsiFault, select_current
-from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.base.bilingual_text import words
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.actions import dispatch, preview_request
 from node.web.api.operation import ApiCall, operation

@@ -4,8 +4,8 @@ from pydantic import BaseModel, ConfigDict
 
 from adapters.clock import current_time
 from node.pipeline.clients.permissions import AccessRights
+from node.reporting.breaks.base.models import Today
 from node.reporting.breaks.day_summary import summarize_day
-from node.reporting.breaks.models import Today
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.parameters import Day

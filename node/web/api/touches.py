@@ -10,7 +10,7 @@ from pydantic import BaseModel
 from adapters.clock import current_time
 from adapters.links.http.call import http_error
 from node.core.rules.document import RulesDocument
-from node.reporting.breaks.touches import TouchesPendingError
+from node.reporting.breaks.touches.touches import TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.touch_figures import DEFAULT_DAYS, TouchCounter, TouchReport, choose_days
 from node.reporting.trade_index.cash import DateRange

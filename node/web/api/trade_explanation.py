@@ -3,10 +3,10 @@
 from datetime import datetime
 
 from node.reporting.books.book_items import add_trade_differences
+from node.reporting.breaks.base.models import TradeExplanation
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.reporting.breaks.day_summary import explain_trade
-from node.reporting.breaks.models import TradeExplanation
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 from node.web.api.queue_approvals import list_trade_approvals

@@ -25,7 +25,7 @@ from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 from node.core.base.output_model import OutputModel
 from node.pipeline.trade_view.listing import NO_POSITION
 from node.pipeline.trade_view.statements import SaidOfTrade
-from node.reporting.breaks.models import FirmOutcome, SettlementState
+from node.reporting.breaks.base.models import FirmOutcome, SettlementState
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.trades import TradeRow
 from node.web.api.parameters import Day

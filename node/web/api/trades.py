@@ -19,8 +19,8 @@ from node.pipeline.trade_view.statements import (
 )
 from node.pipeline.trade_view.trade_ids import find_parties
 from node.pipeline.trade_view.trade_summary import TradeView, read_trade
-from node.reporting.breaks.models import SettlementState
-from node.reporting.breaks.trade_settlement import read_settlement_state
+from node.reporting.breaks.agreed_trades.trade_settlement import read_settlement_state
+from node.reporting.breaks.base.models import SettlementState
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import build_trade_row, find_trade_ids

@@ -13,13 +13,10 @@ from pydantic import ConfigDict, Field
 from adapters.clock import current_time
 from canonical.guest_ids import is_guest_id
 from node.pipeline.clients.permissions import AccessRights
-from node.reporting.breaks.backlog import read_backlog
-from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.open_trade import OpenTrade
-from node.reporting.breaks.open_trade_reader import OpenTradeReader
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_items import list_break_items
-from node.reporting.breaks.queue_models import (
+from node.reporting.breaks.agreed_trades.uninstructed_money import total_uninstructed
+from node.reporting.breaks.base.models import WaitsFor
+from node.reporting.breaks.base.open_trade import OpenTrade
+from node.reporting.breaks.base.queue_models import (
     CureOffer,
     QueueCause,
     QueueFilter,
@@ -29,9 +26,12 @@ from node.reporting.breaks.queue_models import (
     sum_amounts,
     total_by_currency,
 )
-from node.reporting.breaks.settlement_items import is_awaited_exception
-from node.reporting.breaks.uninstructed_money import total_uninstructed
-from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.breaks.open_trades.backlog import read_backlog
+from node.reporting.breaks.open_trades.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.queue_items import list_break_items
+from node.reporting.breaks.queue.settlement_items import is_awaited_exception
+from node.reporting.breaks.rejections.unresolved_rejections import track_rejections
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade

@@ -11,7 +11,7 @@ from typing import Any
 from adapters.clock import epoch_microseconds
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_user_action
-from node.reporting.breaks.assignments import ASSIGN, build_assignment_id, find_assignments
+from node.reporting.breaks.base.assignments import ASSIGN, build_assignment_id, find_assignments
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.workflow.trade_actions.available_actions import may_act

@@ -20,8 +20,8 @@ from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, it
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import TradeSide, read_side, read_sides
 from node.pipeline.trade_view.trade_ids import find_parties, list_halves
-from node.reporting.breaks.assignments import ASSIGN
-from node.reporting.breaks.dismissals import DISMISS
+from node.reporting.breaks.base.assignments import ASSIGN
+from node.reporting.breaks.base.dismissals import DISMISS
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import list_trade_messages
 from node.workflow.action_handlers.action_messages import find_authors

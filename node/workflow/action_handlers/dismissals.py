@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from node.pipeline.trade_notes.user_action import UserActionKind, queue_user_action
-from node.reporting.breaks.dismissals import DISMISS, build_dismissal_id
+from node.reporting.breaks.base.dismissals import DISMISS, build_dismissal_id
 from node.workflow.action_handlers.audit_records import build_user_action
 from node.workflow.action_handlers.notes import sanitize_text
 from node.workflow.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext

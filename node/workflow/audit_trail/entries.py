@@ -25,7 +25,7 @@ from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.pipeline.trade_view.trade_ids import resolve_trade_id
 from node.pipeline.trade_view.trade_summary import read_trade
-from node.reporting.breaks.assignments import ASSIGN
+from node.reporting.breaks.base.assignments import ASSIGN
 from node.reporting.inspection.rule_proposals import (
     RULE_REFUSAL,
     RULE_SIGNATURE,

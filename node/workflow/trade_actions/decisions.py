@@ -23,8 +23,8 @@ from node.pipeline.settlement.records.records import InstructionRecord, load_ins
 from node.pipeline.settlement.records.withdrawals import list_untaken
 from node.pipeline.trade_notes.clearance import Clearance, find_trade, list_open_requests
 from node.reporting.books.results import is_proved_by_books
-from node.reporting.breaks.conflict_items import list_open_conflicts
-from node.reporting.breaks.position_items import find_earlier_trade
+from node.reporting.breaks.queue.conflict_items import list_open_conflicts
+from node.reporting.breaks.queue.position_items import find_earlier_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.offers import REFERENCE_CHARACTERS, TradeAction
 

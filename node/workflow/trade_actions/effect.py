@@ -47,7 +47,7 @@ from node.pipeline.trade_view.dry_run import MatchRun, PredictedResult, try_mess
 from node.pipeline.trade_view.sides import TradeSide, read_sides
 from node.pipeline.trade_view.trade_ids import find_halves
 from node.pipeline.trade_view.trade_summary import read_trade
-from node.reporting.breaks.recalculations import recalculate_trade
+from node.reporting.breaks.agreed_trades.recalculations import recalculate_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.restatement import Calculated, Group, Parts, figures_by_account, last_block
 from node.workflow.trade_actions.withdrawals import list_replaced, withdrawn_from, withdrawn_references

@@ -44,7 +44,7 @@ from node.consortium.setup.page_settings import Act
 from node.pipeline.preview.models import add_by_currency
 from node.pipeline.settlement.details.contradictions import OutdatedInstruction
 from node.pipeline.trade_view.drafts import Draft
-from node.reporting.breaks.due_revisions import SETTLED_REMARK, DueRevision
+from node.reporting.breaks.agreed_trades.due_revisions import SETTLED_REMARK, DueRevision
 from node.workflow.trade_actions.restatement import (
     UNNAMED,
     Group,

@@ -31,13 +31,13 @@ from node.pipeline.trade_view.own_terms import find_record
 from node.pipeline.trade_view.pairing import find_near_match
 from node.pipeline.trade_view.sides import TradeSide, is_withheld, read_side
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
-from node.reporting.breaks.due_revisions import find_due_revision
-from node.reporting.breaks.open_trade import OTHER
-from node.reporting.breaks.overruled_trades import OverruledFinder
-from node.reporting.breaks.signed_tariff import (
+from node.reporting.breaks.agreed_trades.due_revisions import find_due_revision
+from node.reporting.breaks.base.open_trade import OTHER
+from node.reporting.breaks.open_trades.overruled_trades import OverruledFinder
+from node.reporting.breaks.open_trades.signed_tariff import (
     calculate_by_tariff,
 )
-from node.reporting.breaks.ssi_items import list_unkept
+from node.reporting.breaks.queue.ssi_items import list_unkept
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.decisions import list_decisions

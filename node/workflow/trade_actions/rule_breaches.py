@@ -11,9 +11,9 @@ from canonical.release.tariff_departures import TariffComparison, compare_with_t
 from node.consortium.setup.page_settings import Act
 from node.pipeline.terms.tariff_amounts import calculate_alone, find_signed_tariff
 from node.pipeline.trade_view.dry_run import try_messages
-from node.reporting.breaks.open_trade_reader import read_open_trade
-from node.reporting.breaks.reasons import CHARGES, CauseFinding, classify_cause, is_wrong
-from node.reporting.breaks.signed_tariff import calculate_by_tariff
+from node.reporting.breaks.open_trades.open_trade_reader import read_open_trade
+from node.reporting.breaks.open_trades.reasons import CHARGES, CauseFinding, classify_cause, is_wrong
+from node.reporting.breaks.open_trades.signed_tariff import calculate_by_tariff
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade

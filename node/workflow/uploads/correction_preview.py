@@ -10,8 +10,8 @@ from pydantic import BaseModel, ValidationError
 from typing_extensions import override
 
 from node.pipeline.clients.stored_upload import UploadHeader, pack_upload
-from node.reporting.breaks.continued_rejections import find_correction
-from node.reporting.breaks.unresolved_rejections import list_unresolved
+from node.reporting.breaks.rejections.continued_rejections import find_correction
+from node.reporting.breaks.rejections.unresolved_rejections import list_unresolved
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.corrections import CorrectableMessage, CorrectedMessage, Obstacle
 from node.workflow.uploads.preview import Preview, Upload, preview_upload

@@ -50,12 +50,12 @@ from node.pipeline.tables.columns.meanings import REFERENCE
 from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.rows.drafts import Draft
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.reporting.breaks.continued_rejections import (
+from node.reporting.breaks.rejections.continued_rejections import (
     list_continuations,
     list_rejected_sources,
     name_correction,
 )
-from node.reporting.breaks.rejections import ScannedRejection
+from node.reporting.breaks.rejections.rejections import ScannedRejection
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.uploads.edit_effects import CellChange, find_idle_edits, list_changes
 from node.workflow.uploads.rejected_cells import (

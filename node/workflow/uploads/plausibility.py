@@ -12,8 +12,8 @@ from canonical.message import Message, Role
 from node.pipeline.tables.base.findings import Finding
 from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.tables.base.summary import UploadedTrade
-from node.reporting.breaks.signed_tariff import list_stated_departures
-from node.reporting.breaks.values import format_value
+from node.reporting.breaks.base.values import format_value
+from node.reporting.breaks.open_trades.signed_tariff import list_stated_departures
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 

@@ -42,10 +42,10 @@ from node.pipeline.inbound.restated_deals import LaterDeals, read_deal
 from node.pipeline.inbound.unknown_codes.inspection import is_unknown_code, list_accounts
 from node.pipeline.tables.changes.keyed_rows import KEYED_ROWS
 from node.pipeline.terms.code_lookup import MasterDataIndex, try_validate
-from node.reporting.breaks.dismissals import filter_dismissed
-from node.reporting.breaks.message_touches import classify_problems
-from node.reporting.breaks.rejections import build_rejection_key, list_trading_clients
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.dismissals import filter_dismissed
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.rejections.rejections import build_rejection_key, list_trading_clients
+from node.reporting.breaks.touches.message_touches import classify_problems
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.approval import DAYS_BACK
 

@@ -42,9 +42,9 @@ from node.pipeline.tables.link_file import LinkFile
 from node.pipeline.tables.open_questions import list_open_questions
 from node.pipeline.tables.rows.drafts import Draft
 from node.pipeline.tables.standing_answers import QUESTION_CODES
-from node.reporting.breaks.continued_rejections import build_continuation_prefix, find_correction
-from node.reporting.breaks.dismissals import filter_dismissed
-from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.breaks.base.dismissals import filter_dismissed
+from node.reporting.breaks.rejections.continued_rejections import build_continuation_prefix, find_correction
+from node.reporting.breaks.rejections.rejections import build_rejection_key
 from node.reporting.inspection.store_reader import StoreReader
 from node.workflow.trade_actions.approval import DAYS_BACK
 from node.workflow.uploads.later_changes import LastVersion, LaterChanges, LaterRows, list_last_versions

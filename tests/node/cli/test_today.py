@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from node.cli.today import format_references, terminal_language
-from node.reporting.breaks.models import OpenCause, OpenRow
+from node.reporting.breaks.base.models import OpenCause, OpenRow
 
 
 @pytest.mark.parametrize(

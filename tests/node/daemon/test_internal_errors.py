@@ -38,8 +38,8 @@ from node.pipeline.inbound import parse_worker_proxy, processor
 from node.pipeline.replica import lookahead
 from node.pipeline.settlement.records.holds import list_held_messages
 from node.pipeline.settlement.status import custodian_responses
-from node.reporting.breaks import break_texts
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
+from node.reporting.breaks.open_trades import break_texts
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.trade_index.index import TradeIndex
 

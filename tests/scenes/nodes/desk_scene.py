@@ -12,7 +12,7 @@ from simulated_desks import DESK_CLIENTS, ROLES
 
 from adapters.clock import current_time
 from canonical.contracts import NEWEST
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 from scenes.nodes.memory_ledger import MemoryLedger

@@ -16,9 +16,9 @@ from node.pipeline.clients.staff import staff_name
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserAction, iter_user_actions
 from node.pipeline.trade_view.trade_summary import OPEN
-from node.reporting.breaks.causes import list_breaks
-from node.reporting.breaks.models import OpenCause
-from node.reporting.breaks.open_trade_reader import build_viewer, read_open_trade
+from node.reporting.breaks.base.models import OpenCause
+from node.reporting.breaks.open_trades.causes import list_breaks
+from node.reporting.breaks.open_trades.open_trade_reader import build_viewer, read_open_trade
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.api.trade_models import TradeListQuery

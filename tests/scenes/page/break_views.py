@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 
 from node.core.store.archived_days import read_store
 from node.core.store.store import STORE_FILE
+from node.reporting.breaks.base.models import Today
 from node.reporting.breaks.day_summary import summarize_day
-from node.reporting.breaks.models import Today
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from scenes.nodes.scene import Node

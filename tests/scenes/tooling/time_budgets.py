@@ -10,9 +10,9 @@ from adapters.clock import monotonic
 
 STRETCH = 100
 MODULES = (
-    "breaks.revision_items",
+    "breaks.queue.revision_items",
     "breaks.settlement_search",
-    "breaks.unresolved_rejections",
+    "breaks.rejections.unresolved_rejections",
     "stats.period_trades",
     "trade_index.index_update",
     "trade_index.search_totals",

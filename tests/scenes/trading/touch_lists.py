@@ -2,8 +2,8 @@
 
 from datetime import UTC, date, datetime
 
-from node.reporting.breaks.touch_causes import Touch
-from node.reporting.breaks.touches import list_touches
+from node.reporting.breaks.base.touch_causes import Touch
+from node.reporting.breaks.touches.touches import list_touches
 from node.reporting.trade_index.index import TradeIndex
 from scenes.nodes.scene import Node
 from scenes.stores.store_reader import open_reader

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from canonical.result import TradeStatus
 from node.consortium.network.act import AgreeRules
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
-from node.reporting.breaks.conflict_items import list_open_conflicts
+from node.reporting.breaks.queue.conflict_items import list_open_conflicts
 from node.reporting.inspection.rule_proposals import RULE_SIGNATURE, SignatureRequest
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.trades import TradeRow, list_trades

@@ -14,7 +14,7 @@ from markupsafe import Markup
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, parse_query, see_other
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.web.api.desk import FOUND_MAX
 from node.web.api.work_queue import merge_queues
 from node.web.page.queue.queue_table import DeskQuery, build_table, load_queue

@@ -20,10 +20,10 @@ from node.consortium.setup.settings import NodeSettings, SettingsError, load_val
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.permissions import AccessRights, Permission
-from node.reporting.breaks.cures import name_cause
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.problem_texts import describe_field
-from node.reporting.breaks.queue_models import CureOffer
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import CureOffer
+from node.reporting.breaks.rejections.problem_texts import describe_field
+from node.reporting.breaks.touches.cures import name_cause
 from node.reporting.inspection.client_traffic import ClientTraffic, count_client_traffic
 from node.reporting.inspection.config_errors import list_config_errors
 from node.reporting.inspection.rejections import list_rejected_messages

@@ -15,12 +15,12 @@ from canonical.guest_ids import is_guest_id
 from canonical.result import TradeStatus
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.counterparty_timing import TimingTracker, describe_timing
-from node.reporting.breaks.delays import list_delays
-from node.reporting.breaks.models import Acts, OpenCause, Words
-from node.reporting.breaks.queue_models import QueueItem, WorkQueue
-from node.reporting.breaks.reasons import Kind
-from node.reporting.breaks.uninstructed_money import describe_uninstructed
+from node.reporting.breaks.agreed_trades.uninstructed_money import describe_uninstructed
+from node.reporting.breaks.base.models import Acts, OpenCause, Words
+from node.reporting.breaks.base.queue_models import QueueItem, WorkQueue
+from node.reporting.breaks.open_trades.counterparty_timing import TimingTracker, describe_timing
+from node.reporting.breaks.open_trades.delays import list_delays
+from node.reporting.breaks.open_trades.reasons import Kind
 from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

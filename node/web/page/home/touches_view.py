@@ -7,7 +7,7 @@ from http import HTTPStatus
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.touches import TouchesPendingError
+from node.reporting.breaks.touches.touches import TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.touch_figures import (
     DEFAULT_DAYS,

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem, WorkQueue
 from node.web.page.queue.queue_table import may_approve
 from node.web.page.shell.renderer import Translator
 from node.workflow.users.user import User

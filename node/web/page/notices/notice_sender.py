@@ -26,7 +26,7 @@ from node.core.store.internal_errors import report_error
 from node.operations.monitoring.notice_alarm import load_notice_failures, save_notice_failures
 from node.operations.monitoring.receivers import NoticeDeliveryError, build_mail, post_json, send_mail
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.base.queue_models import WorkQueue
 from node.web.page.notices.notice_digest import (
     NoticeDigest,
     NoticeTask,

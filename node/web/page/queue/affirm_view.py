@@ -19,10 +19,10 @@ from node.pipeline.clients.permissions import Permission
 from node.pipeline.settlement.checks.advance_answers import MARKS_MAX, read_stated_trade
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.trade_summary import TradeSummary
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.queue_models import QueueItem
-from node.reporting.breaks.reasons import Kind
-from node.reporting.breaks.values import format_price
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import QueueItem
+from node.reporting.breaks.base.values import format_price
+from node.reporting.breaks.open_trades.reasons import Kind
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

@@ -19,12 +19,12 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.preview.models import add_by_currency
 from node.pipeline.trade_view.trade_summary import TradeSummary
-from node.reporting.breaks.conflict_items import CONFLICT_GROUP
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.position_items import LATE_GROUP
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
-from node.reporting.breaks.reasons import CHARGES
-from node.reporting.breaks.ssi_items import SSI_GROUP
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.open_trades.reasons import CHARGES
+from node.reporting.breaks.queue.conflict_items import CONFLICT_GROUP
+from node.reporting.breaks.queue.position_items import LATE_GROUP
+from node.reporting.breaks.queue.ssi_items import SSI_GROUP
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.queue.affirm_view import PATH as AFFIRM_PATH

@@ -7,7 +7,7 @@ from urllib.parse import parse_qsl
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.core.base.identity import own_login
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.web.page.queue.queue_table import load_queue
 from node.web.page.shell.access import Form, PageAccess, safe_local_path
 from node.web.page.shell.node_client import ActionClient

@@ -21,16 +21,16 @@ from typing import Final, NamedTuple
 
 from canonical.amounts import plain, total
 from canonical.diagnosis.cause import FIGURES
-from node.reporting.breaks.book_models import BookDifference
-from node.reporting.breaks.break_groups import DAYS
-from node.reporting.breaks.queue_models import (
+from node.reporting.breaks.base.book_models import BookDifference
+from node.reporting.breaks.base.queue_models import (
     ColumnValues,
     QueueCause,
     QueueItem,
     RevisedFund,
     total_by_currency,
 )
-from node.reporting.breaks.values import format_price, format_value, subtract_values
+from node.reporting.breaks.base.values import format_price, format_value, subtract_values
+from node.reporting.breaks.open_trades.break_groups import DAYS
 from node.web.page.shell.digits import Pieces, highlight_difference, split_figure
 from node.web.page.shell.renderer import Translator, in_language
 

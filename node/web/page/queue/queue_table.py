@@ -18,10 +18,8 @@ from typing_extensions import override
 
 from node.core.base.identity import is_same_person
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.break_texts import field_name
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.position_items import LATE_GROUP
-from node.reporting.breaks.queue_models import (
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import (
     ColumnValues,
     QueueCause,
     QueueFilter,
@@ -30,8 +28,10 @@ from node.reporting.breaks.queue_models import (
     sort_items,
     sum_amounts,
 )
-from node.reporting.breaks.reasons import Kind
-from node.reporting.breaks.ssi_items import SSI_GROUP
+from node.reporting.breaks.open_trades.break_texts import field_name
+from node.reporting.breaks.open_trades.reasons import Kind
+from node.reporting.breaks.queue.position_items import LATE_GROUP
+from node.reporting.breaks.queue.ssi_items import SSI_GROUP
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.people import PEOPLE_ACTION

@@ -9,8 +9,8 @@ from typing import Final
 from canonical.amounts import plain, total
 from node.consortium.setup.page_settings import Act
 from node.pipeline.history.trade_results import read_progress
-from node.reporting.breaks.open_trade import OTHER
-from node.reporting.breaks.queue_models import ColumnValues, QueueItem
+from node.reporting.breaks.base.open_trade import OTHER
+from node.reporting.breaks.base.queue_models import ColumnValues, QueueItem
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.trade.change_tables import sum_net_change
 from node.workflow.trade_actions.offers import PartyTradeState, TradeAction

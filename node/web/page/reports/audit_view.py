@@ -11,7 +11,7 @@ from urllib.parse import urlencode
 from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.fund_amounts import FUND_AMOUNTS
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.values import in_percent
+from node.reporting.breaks.base.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.rules.rule_labels import label_rule

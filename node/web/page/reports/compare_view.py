@@ -17,9 +17,9 @@ from node.pipeline.tables.base.findings import Finding
 from node.pipeline.tables.base.limits import LINK_BYTES_MAX, LINK_ROWS_MAX
 from node.reporting.books.book_items import PATH
 from node.reporting.books.results import load_result
-from node.reporting.breaks.book_models import BookDifference
+from node.reporting.breaks.base.book_models import BookDifference
+from node.reporting.breaks.base.queue_models import WorkQueue
 from node.reporting.breaks.book_texts import describe_difference
-from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.queue.queue_table import load_queue

@@ -10,7 +10,7 @@ from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
 from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights
-from node.reporting.breaks.values import in_percent
+from node.reporting.breaks.base.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trade_models import FundDetails
 from node.web.api.trades import load_fund_details

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from adapters.messages import render_both
-from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem
 from node.reporting.trade_index.text_folding import fold_text
 from node.web.page.queue.queue_table import load_queue
 from node.web.page.shell.sources import PageData

@@ -8,9 +8,9 @@ from decimal import ROUND_HALF_UP, Decimal
 from functools import cache
 from typing import NamedTuple
 
-from node.reporting.breaks.break_texts import field_name, for_screen
-from node.reporting.breaks.cures import name_cause
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.open_trades.break_texts import field_name, for_screen
+from node.reporting.breaks.touches.cures import name_cause
 from node.reporting.stats.period_figures import (
     BREAKS,
     PeriodFigures,

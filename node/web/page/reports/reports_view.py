@@ -13,11 +13,11 @@ from weakref import WeakKeyDictionary
 
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.message_touches import find_last_rejection_day
-from node.reporting.breaks.queue_models import QueueItem
-from node.reporting.breaks.settlement_queue import list_settlement_problems
-from node.reporting.breaks.touch_causes import Touch
-from node.reporting.breaks.touches import BREAK_CAUSES, TouchesPendingError
+from node.reporting.breaks.base.queue_models import QueueItem
+from node.reporting.breaks.base.touch_causes import Touch
+from node.reporting.breaks.queue.settlement_queue import list_settlement_problems
+from node.reporting.breaks.touches.message_touches import find_last_rejection_day
+from node.reporting.breaks.touches.touches import BREAK_CAUSES, TouchesPendingError
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, select_trades
 from node.reporting.stats.period_trades import (

@@ -13,8 +13,8 @@ from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_view.trade_summary import OPEN
-from node.reporting.breaks.backlog import is_processing
-from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.base.queue_models import WorkQueue
+from node.reporting.breaks.open_trades.backlog import is_processing
 from node.reporting.breaks.settlement_search import narrow_search, select_tasks
 from node.reporting.breaks.verdicts import name_trades
 from node.reporting.inspection.store_reader import StoreReader

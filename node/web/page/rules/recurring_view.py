@@ -15,18 +15,18 @@ from node.operations.governance.documents import format_rules
 from node.operations.governance.signing_requests import build_signing_request
 from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.break_groups import group_breaks
-from node.reporting.breaks.causes import break_key
-from node.reporting.breaks.open_trade_reader import OpenTradeReader, build_viewer
-from node.reporting.breaks.rule_offers import (
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.open_trades.break_groups import group_breaks
+from node.reporting.breaks.open_trades.causes import break_key
+from node.reporting.breaks.open_trades.open_trade_reader import OpenTradeReader, build_viewer
+from node.reporting.breaks.touches.rule_offers import (
     draft_cure,
     draft_unchanged,
     find_sides,
     get_recent_days,
     list_rule_offers,
 )
-from node.reporting.breaks.touch_causes import TouchCause
-from node.reporting.breaks.touches import list_touches
+from node.reporting.breaks.touches.touches import list_touches
 from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

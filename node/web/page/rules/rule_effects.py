@@ -17,8 +17,8 @@ from node.core.rules.rule_cures import describe_rule_cure, find_added_cure
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.rules_preview import preview_rematch
 from node.pipeline.trade_view.trade_summary import TradeSummary
-from node.reporting.breaks.queue_models import total_by_currency
-from node.reporting.breaks.signed_tariff import read_stated_funds
+from node.reporting.breaks.base.queue_models import total_by_currency
+from node.reporting.breaks.open_trades.signed_tariff import read_stated_funds
 from node.reporting.inspection.store_reader import StoreReader
 
 ENTRIES_MAX: Final = 10  # of the rematch, in one review

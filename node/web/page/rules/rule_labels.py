@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from adapters.messages import CodedText, render
 from node.core.rules.description import describe_rules, diff_rules
 from node.core.rules.document import RulesDocument
-from node.reporting.breaks.break_texts import field_name, for_screen
+from node.reporting.breaks.open_trades.break_texts import field_name, for_screen
 from node.web.page.shell.renderer import Translator, in_language
 
 _COMPARED_FIELD = 2  # its place in compare.fund.net

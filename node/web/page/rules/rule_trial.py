@@ -19,8 +19,8 @@ from node.core.rules.document import RulesDocument
 from node.pipeline.trade_view.dry_run import calculate_trade
 from node.pipeline.trade_view.own_terms import role_in
 from node.pipeline.trade_view.trade_summary import TradeSummary
-from node.reporting.breaks.recalculations import recalculate_trade
-from node.reporting.breaks.signed_tariff import read_stated_funds
+from node.reporting.breaks.agreed_trades.recalculations import recalculate_trade
+from node.reporting.breaks.open_trades.signed_tariff import read_stated_funds
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex

@@ -12,7 +12,7 @@ from typing import Final
 from adapters.formats.delimited.rows import WHOLE_FILE
 from canonical.problems import Problem, Rule
 from canonical.rules.charges import Tariff
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 from node.web.page.rules.rule_labels import label_rule
 from node.web.page.rules.tariff_cells import BAND_COLUMNS, CHOICES, CONDITIONS, FURTHER, LIMITS, label_choice
 from node.web.page.rules.tariff_form import SETTINGS, TariffDraft, edit_rows

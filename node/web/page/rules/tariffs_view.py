@@ -21,7 +21,7 @@ from node.operations.governance.documents import find_signing_problem
 from node.operations.governance.signing_requests import build_signing_request
 from node.operations.governance.statements import build_document
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.rule_offers import add_cure, draft_rounding_term, next_weekday
+from node.reporting.breaks.touches.rule_offers import add_cure, draft_rounding_term, next_weekday
 from node.reporting.inspection.rule_proposals import continue_terms
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex

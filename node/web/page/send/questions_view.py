@@ -22,7 +22,7 @@ from node.pipeline.preview.models import add_by_currency
 from node.pipeline.tables.base.questions import Question
 from node.pipeline.tables.columns.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.tables.columns.meanings import PRICE, REFERENCE, SIDE, TRADE_DATE
-from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
+from node.reporting.breaks.queue.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.send.upload_preview import describe, format_number

@@ -10,16 +10,16 @@ from adapters.links.http.call import HttpRequest, HttpResponse, see_other
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.tables.columns.meanings import label_of
-from node.reporting.breaks.problem_texts import describe_problem, name_problem_field
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
-from node.reporting.breaks.queue_models import QueueItem
-from node.reporting.breaks.unlinked_rejections import (
+from node.reporting.breaks.base.queue_models import QueueItem
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue.unlinked_rejections import (
     REJECTED_PATH,
     build_rejection_item,
     describe_files,
     has_question,
 )
-from node.reporting.breaks.unresolved_rejections import list_unresolved
+from node.reporting.breaks.rejections.problem_texts import describe_problem, name_problem_field
+from node.reporting.breaks.rejections.unresolved_rejections import list_unresolved
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.shell.access import Form

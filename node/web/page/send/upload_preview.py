@@ -22,10 +22,10 @@ from node.pipeline.tables.base.questions import Question, Scope
 from node.pipeline.tables.base.summary import FundSummary, Total, UploadedTrade, sum_by_side
 from node.pipeline.tables.columns.column_guess import format_examples
 from node.pipeline.tables.columns.meanings import IGNORED, QUANTITY_OF, label_of
-from node.reporting.breaks.japanese_problems import translate_problem
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.problem_texts import describe_problem
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.queue.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex

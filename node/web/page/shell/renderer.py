@@ -17,7 +17,7 @@ from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
 from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import FUND_AMOUNTS
-from node.reporting.breaks.models import Words
+from node.reporting.breaks.base.models import Words
 
 HTML = "text/html; charset=utf-8"
 _TEMPLATES = Path(__file__).parents[1] / "templates"

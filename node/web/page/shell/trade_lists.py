@@ -11,8 +11,8 @@ from canonical.trade import Side
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.clients.unapplied_messages import BacklogReader
 from node.pipeline.trade_view.trade_summary import OPEN
-from node.reporting.breaks.models import SettlementState
-from node.reporting.breaks.trade_settlement import read_settlement_state
+from node.reporting.breaks.agreed_trades.trade_settlement import read_settlement_state
+from node.reporting.breaks.base.models import SettlementState
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader

@@ -16,18 +16,18 @@ from canonical.settlement.conditions import adopt_conditions, flatten_settlement
 from canonical.trade import FundFigures
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
-from node.reporting.breaks.break_texts import field_name
-from node.reporting.breaks.conflict_items import (
+from node.reporting.breaks.agreed_trades.due_revisions import DueRevision, find_due_revision
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.queue_models import ComparedTrade, ConflictMessage
+from node.reporting.breaks.base.values import format_price, format_value
+from node.reporting.breaks.open_trades.break_texts import field_name
+from node.reporting.breaks.queue.conflict_items import (
     describe_messages,
     list_open_conflicts,
     split_by_message,
 )
-from node.reporting.breaks.due_revisions import DueRevision, find_due_revision
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.position_items import compare_trades, find_earlier_trade
-from node.reporting.breaks.queue_models import ComparedTrade, ConflictMessage
-from node.reporting.breaks.ssi_items import build_keep_key
-from node.reporting.breaks.values import format_price, format_value
+from node.reporting.breaks.queue.position_items import compare_trades, find_earlier_trade
+from node.reporting.breaks.queue.ssi_items import build_keep_key
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.shell.access import Form, PageAccess, safe_local_path
 from node.web.page.shell.node_client import ActionClient

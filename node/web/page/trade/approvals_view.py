@@ -12,7 +12,7 @@ from node.pipeline.settlement.records.decisions import BY_BOOKS
 from node.pipeline.trade_notes.endings import ProposalEnd, read_ending
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.pipeline.trade_view.trade_summary import TradeSummary, read_trade
-from node.reporting.breaks.models import Words
+from node.reporting.breaks.base.models import Words
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade

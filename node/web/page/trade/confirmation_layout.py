@@ -15,7 +15,7 @@ from canonical.settlement.breakdown import break_down
 from canonical.settlement.conditions import list_conditions
 from canonical.trade import BondTerms, SettlementSide
 from node.pipeline.preview.models import add_by_currency
-from node.reporting.breaks.conflict_items import describe_cause, list_open_conflicts, split_by_message
+from node.reporting.breaks.queue.conflict_items import describe_cause, list_open_conflicts, split_by_message
 from node.reporting.inspection.confirmations import (
     FundConfirmation,
     TradeConfirmation,

@@ -6,7 +6,7 @@ from itertools import chain
 
 from canonical.message import Role
 from node.consortium.setup.page_settings import Act
-from node.reporting.breaks.open_trade import OTHER
+from node.reporting.breaks.base.open_trade import OTHER
 from node.web.page.trade.change_tables import tabulate_changes
 from node.web.page.trade.fund_table import FundTable, tabulate_pairs
 from node.workflow.trade_actions.offers import PartyTradeState, TradeAction

@@ -22,10 +22,10 @@ from canonical.result import Difference, is_told_alone, parting
 from canonical.rules import SETTLEMENT_FIELDS
 from canonical.trade import FundFigures
 from node.pipeline.trade_view.statements import SaidOfTrade
-from node.reporting.breaks.break_texts import field_name, for_screen
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.open_trade import OTHER
-from node.reporting.breaks.values import format_value, in_percent
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.base.open_trade import OTHER
+from node.reporting.breaks.base.values import format_value, in_percent
+from node.reporting.breaks.open_trades.break_texts import field_name, for_screen
 from node.web.api.trade_models import FundShown, TradeShown
 from node.web.page.shell.digits import Pieces, highlight_difference, split_figure
 from node.web.page.trade.fund_pairs import bond_values, list_agreed_values, list_stepped_out

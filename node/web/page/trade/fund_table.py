@@ -6,8 +6,8 @@ from dataclasses import dataclass, field, replace
 
 from canonical.rules import SETTLEMENT_FIELDS
 from node.pipeline.settlement.status.fund_status import FundSettlementStatus
-from node.reporting.breaks.break_texts import for_screen
-from node.reporting.breaks.models import Words
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.open_trades.break_texts import for_screen
 from node.web.page.trade.fund_figures import FigureRow, FundComparison, Texts, field_label, field_order
 
 _DETAILS = (*SETTLEMENT_FIELDS, "broker_", "investor_", "condition_")  # prefixes of settlement details

@@ -9,7 +9,7 @@ from urllib.parse import quote
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, see_other
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.trade_note import TEXT_CHARACTERS, Saying, TradeNoteRecord
-from node.reporting.breaks.assignments import find_assignments, is_in_force
+from node.reporting.breaks.base.assignments import find_assignments, is_in_force
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.shell.access import Form, PageAccess
 from node.web.page.shell.node_client import ActionClient

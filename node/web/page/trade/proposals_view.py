@@ -18,7 +18,7 @@ from node.pipeline.ssis.ssi import SsiChange
 from node.pipeline.trade_notes.endings import ProposalEnd, ProposalOutcome
 from node.pipeline.trade_notes.user_action import UserAction
 from node.pipeline.trade_view.trade_summary import read_trade
-from node.reporting.breaks.unlinked_rejections import QUESTIONS_PATH
+from node.reporting.breaks.queue.unlinked_rejections import QUESTIONS_PATH
 from node.reporting.inspection.rule_proposals import RULE_SIGNATURE
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.page.shell.access import Form, PageAccess

@@ -20,9 +20,9 @@ from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.message_state import format_origin
 from node.pipeline.settlement.records.decisions import is_decision
 from node.pipeline.trade_notes.user_action import iter_user_actions
-from node.reporting.breaks.bilingual_text import join_words
-from node.reporting.breaks.models import Words
-from node.reporting.breaks.problem_texts import describe_problem
+from node.reporting.breaks.base.bilingual_text import join_words
+from node.reporting.breaks.base.models import Words
+from node.reporting.breaks.rejections.problem_texts import describe_problem
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import TracedMessage

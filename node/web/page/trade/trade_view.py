@@ -26,12 +26,12 @@ from node.pipeline.trade_view.dry_run import calculate_trade
 from node.pipeline.trade_view.own_terms import summarize_for
 from node.pipeline.trade_view.pairing import find_agreed_twins, find_corrected
 from node.pipeline.trade_view.trade_summary import read_trade
-from node.reporting.breaks.backlog import is_processing
-from node.reporting.breaks.break_texts import describe_deal
-from node.reporting.breaks.models import TradeExplanation, Words
-from node.reporting.breaks.open_trade import OTHER, OpenTrade
-from node.reporting.breaks.queue_models import is_holding
-from node.reporting.breaks.reasons import MISMATCHES
+from node.reporting.breaks.base.models import TradeExplanation, Words
+from node.reporting.breaks.base.open_trade import OTHER, OpenTrade
+from node.reporting.breaks.base.queue_models import is_holding
+from node.reporting.breaks.open_trades.backlog import is_processing
+from node.reporting.breaks.open_trades.break_texts import describe_deal
+from node.reporting.breaks.open_trades.reasons import MISMATCHES
 from node.reporting.inspection.confirmations import list_confirmations, list_confirmed_funds
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader

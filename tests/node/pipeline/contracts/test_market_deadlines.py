@@ -14,8 +14,8 @@ from scenes.stores.store_reader import open_reader
 
 from adapters.clock import epoch_microseconds
 from node.consortium.network_state.ledger_time import to_microseconds
-from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.day_summary import summarize_day
+from node.reporting.breaks.open_trades.counterparty_timing import TimingTracker
 from node.reporting.trade_index.index import TradeIndex
 
 SIX = datetime(2026, 11, 20, 18, tzinfo=UTC)

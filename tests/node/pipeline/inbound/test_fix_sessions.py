@@ -12,8 +12,8 @@ from scenes.nodes.network_setup import INVESTOR, OPEN_FIGURES, client
 from scenes.nodes.scene import Node, Scene, running, two_nodes
 from scenes.page.break_views import viewed
 
-from node.reporting.breaks.rejections import RejectionFinder
-from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.breaks.rejections.rejections import RejectionFinder
+from node.reporting.breaks.rejections.unresolved_rejections import track_rejections
 from node.reporting.inspection.rejections import list_rejected_messages
 from node.reporting.trade_index.index import TradeIndex
 

@@ -14,7 +14,7 @@ from adapters.links.folder.settings import FolderLinkSettings
 from node.daemon import compose
 from node.daemon.startup import IntakeGate
 from node.pipeline.inbound import low_disk
-from node.reporting.breaks.delays import list_delays
+from node.reporting.breaks.open_trades.delays import list_delays
 from node.reporting.inspection.store_reader import StoreReader
 
 LOW_SECONDS = 60

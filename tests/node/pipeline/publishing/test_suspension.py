@@ -37,7 +37,7 @@ from node.pipeline.publishing.capabilities import list_upgraded_since
 from node.pipeline.publishing.suspension import is_suspended
 from node.pipeline.publishing.upgrade_state import record_announcement
 from node.pipeline.replica.announcements import AnnouncementHandler
-from node.reporting.breaks.delays import list_delays
+from node.reporting.breaks.open_trades.delays import list_delays
 from node.reporting.inspection.status import read_node_status
 
 UNREAD = "SELECT client FROM raw WHERE state = 'stored'"

@@ -20,7 +20,7 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.checks.inherited_instructions import keep_instruction
 from node.pipeline.settlement.status.fund_status import list_settlement_statuses
-from node.reporting.breaks.settlement_exceptions import list_exceptions
+from node.reporting.breaks.agreed_trades.settlement_exceptions import list_exceptions
 from node.reporting.inspection.store_reader import StoreReader
 
 LIVE = "SELECT reference FROM instruction WHERE standing = 'instructed'"

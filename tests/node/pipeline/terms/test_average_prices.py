@@ -5,7 +5,7 @@ from scenes.messages.client_reading import read
 from scenes.messages.messages import fix
 from scenes.messages.one_fund_trade import allocation
 
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 
 
 def two_accounts(block: str, first: str = "", second: str = "") -> bytes:

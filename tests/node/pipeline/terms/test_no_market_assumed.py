@@ -19,7 +19,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 
 TOYOTA, SONY, APPLE, BAE, HKEX = (
     "JP3633400001",

@@ -19,7 +19,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
 from node.pipeline.terms.scale import find_scale_problems
 from node.pipeline.terms.security_kind import KIND
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 
 
 def problems(sender: str | Client, raw: bytes) -> tuple[Problem, ...]:

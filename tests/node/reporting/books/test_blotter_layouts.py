@@ -17,7 +17,7 @@ from node.pipeline.clients.blotter_folder import BlotterFolder
 from node.reporting.books.comparison import compare_block
 from node.reporting.books.figures import TradedShare
 from node.reporting.books.results import load_result
-from node.reporting.breaks.book_models import TradeLineState
+from node.reporting.breaks.base.book_models import TradeLineState
 from node.reporting.inspection.store_reader import StoreReader
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")

@@ -21,7 +21,7 @@ from node.pipeline.tables.blotters.book_rows import BookBlock, BookRow
 from node.reporting.books.comparison import compare_block
 from node.reporting.books.figures import TradedShare
 from node.reporting.books.results import RESULT, parse_result
-from node.reporting.breaks.book_models import TradeLineState
+from node.reporting.breaks.base.book_models import TradeLineState
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.trade_explanation import explain_with_approvals
 from node.web.api.work_queue import WorkQueueReader

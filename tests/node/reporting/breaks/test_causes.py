@@ -22,17 +22,17 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.trade import Side
-from node.reporting.breaks.break_texts import field_name, for_screen, format_headline
-from node.reporting.breaks.causes import list_breaks
-from node.reporting.breaks.models import Acts, OpenCause, Words
-from node.reporting.breaks.open_trade import (
+from node.reporting.breaks.base.models import Acts, OpenCause, Words
+from node.reporting.breaks.base.open_trade import (
     BreakViewer,
     MissingInput,
     OpenTrade,
     RejectionSummary,
     UnreleasedReason,
 )
-from node.reporting.breaks.reasons import REFUSING
+from node.reporting.breaks.open_trades.break_texts import field_name, for_screen, format_headline
+from node.reporting.breaks.open_trades.causes import list_breaks
+from node.reporting.breaks.open_trades.reasons import REFUSING
 
 BROKER, MANAGER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"
 NAMES = {BROKER: "Example Securities", MANAGER: "Example Asset Management"}

@@ -12,7 +12,7 @@ from adapters.mapping.field_classes import field_classes
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.rejection_log import load_problems
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 
 
 def test_a_code_is_no_part_of_a_problems_bytes():

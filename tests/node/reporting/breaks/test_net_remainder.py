@@ -5,9 +5,9 @@ from scenes.trading.trades import BROKER, INVESTOR, MORNING, Replica, message, s
 
 from canonical.message import Role
 from canonical.result import Result
-from node.reporting.breaks.causes import list_breaks
-from node.reporting.breaks.models import OpenCause
-from node.reporting.breaks.open_trade import BreakViewer, OpenTrade
+from node.reporting.breaks.base.models import OpenCause
+from node.reporting.breaks.base.open_trade import BreakViewer, OpenTrade
+from node.reporting.breaks.open_trades.causes import list_breaks
 
 
 def find_break(first: str, second: str, side: str) -> OpenCause:

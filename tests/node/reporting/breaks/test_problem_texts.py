@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from canonical.problems import Problem, Rule
-from node.reporting.breaks.problem_texts import describe_field, describe_problem
+from node.reporting.breaks.rejections.problem_texts import describe_field, describe_problem
 
 GOLDEN = Path(__file__).parents[3] / "golden" / "mapping" / "read"
 

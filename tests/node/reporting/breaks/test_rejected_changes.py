@@ -11,7 +11,7 @@ from scenes.stores.store_reader import open_reader
 
 from adapters.clock import current_time
 from canonical.contracts import NEWEST
-from node.reporting.breaks.rejected_changes import list_change_rows, read_rejected_change
+from node.reporting.breaks.rejections.rejected_changes import list_change_rows, read_rejected_change
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 

@@ -31,8 +31,8 @@ from scenes.stores.store_reader import open_reader
 from adapters.clock import current_time
 from canonical.contracts import NEWEST
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
-from node.reporting.breaks import earlier_rejections
-from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.breaks.rejections import earlier_rejections
+from node.reporting.breaks.rejections.rejections import build_rejection_key
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 from node.workflow.action_handlers.dispatcher import ActionDispatcher

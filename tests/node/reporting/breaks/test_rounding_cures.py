@@ -12,9 +12,9 @@ from canonical.rules.reading import read_rules
 from node.core.rules.mandate import measure_changes, parse_bounds
 from node.core.rules.rounding_term import build_rounding_term, describe_loss, fit_to_mandate
 from node.core.rules.rule_cures import RoundingTolerance, RuleCure, apply_cure, withdraw_cure
-from node.reporting.breaks.cures import CURES, choose_step, describe_cure, name_cause
-from node.reporting.breaks.rounding import choose_holder, find_rounding
-from node.reporting.breaks.touch_causes import TouchCause
+from node.reporting.breaks.base.touch_causes import TouchCause
+from node.reporting.breaks.open_trades.rounding import choose_holder, find_rounding
+from node.reporting.breaks.touches.cures import CURES, choose_step, describe_cure, name_cause
 
 TARIFF = Rules.model_validate({"commission": {"tariffs": [{"bands": [{"rate": "0.001"}]}]}}, strict=False)
 CENT = RuleCure((RoundingTolerance("USD", "fund", "net", Decimal("0.01")),))

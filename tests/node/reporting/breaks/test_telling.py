@@ -17,17 +17,17 @@ from scenes.page.break_views import AT, day_of, viewed
 from adapters.clock import current_time, epoch_microseconds
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import AccessRights
-from node.reporting.breaks.counterparty_timing import (
+from node.reporting.breaks.base.models import Acts
+from node.reporting.breaks.day_summary import explain_trade, summarize_day
+from node.reporting.breaks.open_trades.counterparty_timing import (
     CounterpartyTiming,
     TimingTracker,
     _last_message_of_day,
     describe_timing,
 )
-from node.reporting.breaks.day_summary import explain_trade, summarize_day
-from node.reporting.breaks.models import Acts
-from node.reporting.breaks.open_trade_reader import OpenTradeReader
-from node.reporting.breaks.unlinked_rejections import group_rejections
-from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.breaks.open_trades.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.queue.unlinked_rejections import group_rejections
+from node.reporting.breaks.rejections.unresolved_rejections import track_rejections
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 from node.web.page.trade.trade_timeline import build_timeline

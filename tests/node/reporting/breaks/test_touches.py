@@ -22,8 +22,8 @@ from scenes.trading.touch_lists import list_causes, read_touches
 from adapters.clock import current_time, epoch_microseconds
 from adapters.links.http.call import HttpError
 from node.consortium.setup.page_settings import Act
-from node.reporting.breaks.touch_causes import Touch, TouchCause
-from node.reporting.breaks.touches import CAUSES_BY_ACT
+from node.reporting.breaks.base.touch_causes import Touch, TouchCause
+from node.reporting.breaks.touches.touches import CAUSES_BY_ACT
 from node.reporting.stats.touch_figures import build_touch_report
 from node.reporting.trade_index.cash import DateRange
 

@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 from scenes.tooling.named_rows import table
 
-from node.reporting.breaks.models import WaitsFor
-from node.reporting.breaks.queue_models import QueueItem
+from node.reporting.breaks.base.models import WaitsFor
+from node.reporting.breaks.base.queue_models import QueueItem
 from node.reporting.breaks.verdicts import decide_verdict
 
 

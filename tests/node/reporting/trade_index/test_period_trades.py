@@ -15,7 +15,7 @@ from scenes.stores.trade_days import FUNDS, TradeDays, calculated, noticed
 from canonical.diagnosis.cause import Aspect
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE
-from node.reporting.breaks.reasons import CauseFinding
+from node.reporting.breaks.open_trades.reasons import CauseFinding
 from node.reporting.stats import period_trades
 from node.reporting.stats.period_figures import PeriodFigures, select_trades, sum_figures
 from node.reporting.stats.period_trades import Fail, Period, PeriodCounter, PeriodTrade

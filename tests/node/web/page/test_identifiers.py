@@ -4,8 +4,8 @@ import pytest
 
 from canonical.message import Role
 from canonical.rules import SETTLEMENT_FIELDS
-from node.reporting.breaks.break_groups import format_both_values
-from node.reporting.breaks.reasons import FieldMismatch
+from node.reporting.breaks.open_trades.break_groups import format_both_values
+from node.reporting.breaks.open_trades.reasons import FieldMismatch
 from node.web.page.shell.digits import FigureSegment
 from node.web.page.trade.fund_figures import build_figure_row
 

@@ -21,7 +21,7 @@ from canonical.submission import SUBMISSION
 from node.operations.recovery.backup_start import restore_node_store
 from node.pipeline.replica.assembly import business_date
 from node.pipeline.tables.answered_file import FileAnswers, attach_answers
-from node.reporting.breaks.rejections import build_rejection_key
+from node.reporting.breaks.rejections.rejections import build_rejection_key
 from node.workflow.action_handlers import approvals
 from node.workflow.action_handlers.dispatcher import ActionDispatcher
 

@@ -13,7 +13,7 @@ from scenes.settlement.settlement_views import confirmation
 from scenes.trading.amended_trades import figures, notice, report
 from scenes.trading.corrected_tariffs import AT_10, Case, case, plain, scene
 
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, RevisedFund
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem, RevisedFund
 from node.web.page.queue.queue_columns import total_revisions
 from node.web.page.shell.renderer import get_translator
 

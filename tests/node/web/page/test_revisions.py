@@ -289,7 +289,7 @@ async def test_a_corrected_calendar_moves_the_date_and_back(case, style, asks, a
 async def test_a_long_list_begins_with_the_latest_trade(case, monkeypatch):
     await Case(case.scene, case.firms).agree()
     await case.agree()
-    monkeypatch.setattr("node.reporting.breaks.revision_items.LISTED_MAX", 1)
+    monkeypatch.setattr("node.reporting.breaks.queue.revision_items.LISTED_MAX", 1)
     queue = await call_operation(
         case.scene.sp1, "get_queue", person("system", BROKER).rights, cause="recalculation"
     )

@@ -25,8 +25,8 @@ from node.cli.trace_summary import print_trace_summary
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.custodian_answers import ALARM_HOURS, check_custodian_answers
-from node.reporting.breaks.models import Acts
-from node.reporting.breaks.unknown_answers import list_unknown_answers
+from node.reporting.breaks.agreed_trades.unknown_answers import list_unknown_answers
+from node.reporting.breaks.base.models import Acts
 from node.reporting.inspection.rejections import list_rejected_messages, read_rejection_texts
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.trade_index.index import TradeIndex

@@ -23,7 +23,7 @@ from adapters.links.http.call import http_error
 from node.consortium.setup.monitoring_settings import AlarmSettings, MailSettings
 from node.consortium.setup.page_settings import PageSettings
 from node.operations.monitoring.notice_alarm import check_user_notices
-from node.reporting.breaks.queue_models import QueueCause, QueueItem, WorkQueue
+from node.reporting.breaks.base.queue_models import QueueCause, QueueItem, WorkQueue
 from node.web.page.notices import notice_sender
 from node.web.page.notices.notice_digest import NoticeDigest, NoticeTask, write_post
 from node.web.page.notices.notice_sender import NoticeSender

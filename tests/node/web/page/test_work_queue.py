@@ -30,9 +30,9 @@ from node.core.store import decrypted_table
 from node.core.store.store import STORE_FILE, read_store
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.user_action import iter_user_actions
-from node.reporting.breaks import rejections, unresolved_rejections
+from node.reporting.breaks.base.queue_models import WorkQueue
 from node.reporting.breaks.day_summary import summarize_day
-from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.rejections import rejections, unresolved_rejections
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE, delete_index
 from node.reporting.trade_index.index import TradeIndex

@@ -34,7 +34,7 @@ from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.pipeline.settlement.details.contradictions import OutdatedInstruction
 from node.pipeline.trade_view.drafts import Draft
-from node.reporting.breaks.due_revisions import DueRevision
+from node.reporting.breaks.agreed_trades.due_revisions import DueRevision
 from node.workflow.trade_actions.offers import (
     build_actions,
 )

@@ -21,7 +21,7 @@ from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.clients.stored_upload import unpack_upload
 from node.pipeline.terms.code_lookup import MasterDataIndex
-from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.rejections.japanese_problems import translate_problem
 from node.web.page.send.upload_preview import describe
 from node.web.page.shell.renderer import get_translator
 
