@@ -18,8 +18,8 @@ from adapters.formats.canonical_json.format import SUBMISSION, TEXT
 from adapters.formats.delimited.grid_cells import GridCell, GridRow
 from adapters.formats.delimited.layout import ROWS
 from adapters.formats.delimited.table import Table
-from adapters.mapping.paths import Tree, get_first, parse_path, put
-from adapters.mapping.read import LINE
+from adapters.mapping.base.paths import Tree, get_first, parse_path, put
+from adapters.mapping.reader.read import LINE
 from canonical.problems import Problem, Rule
 
 OF_ONE_VALUE: Final = frozenset(

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from adapters.catalog import LAYOUTS
 from adapters.field_docs import DescribedFields
-from adapters.mapping import converters
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.converters import converters
+from adapters.mapping.rules.rules import MappingFile
 from scripts.appendix_tables import APPENDIX, Schema, format_table, format_type
 from scripts.mapping_schema import EXTENDING
 

@@ -11,8 +11,8 @@ from typing import Any
 from adapters.catalog import FORMATS, LAYOUTS
 from adapters.field_docs import DescribedFields
 from adapters.mapping.check import list_model_paths
-from adapters.mapping.converters import CONVERTERS
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.converters.converters import CONVERTERS
+from adapters.mapping.rules.rules import MappingFile
 from canonical.answer import Answer
 from canonical.message import CLASSES, NODE_KINDS
 
@@ -21,7 +21,7 @@ PATH = ROOT / "mappings" / "mapping.schema.json"
 IN_LISTS = ("FieldRule", "GroupRule", "SaysRule", "ConstantRule", "fixed_width.Record")
 NOTHING = {"not": {"description": "there is no such setting"}}
 OPEN = {"additionalProperties": True}  # the engine Tombi takes a table for closed where nothing is said
-EXTENDING = {  # no model has these settings, because adapters.mapping.inheritance applies them first
+EXTENDING = {  # no model has these settings, because adapters.mapping.rules.inheritance applies them first
     "extends": {"type": "string", "description": "The mapping on which this one builds."},
     "leaves_out": {
         "type": "array",

@@ -5,10 +5,11 @@ from enum import Enum
 from types import MappingProxyType, UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
+from adapters.mapping.base.paths import Path, parse_path
+from adapters.mapping.converters.signs import SIGNED
 from adapters.mapping.custodian import MappedCustodianAnswer
-from adapters.mapping.diagnostics import MappingDiagnostic, closest_match
-from adapters.mapping.paths import Path, parse_path
-from adapters.mapping.rules import (
+from adapters.mapping.rules.diagnostics import MappingDiagnostic, closest_match
+from adapters.mapping.rules.rules import (
     DIFFERENCES,
     ECHO,
     ConstantRule,
@@ -17,7 +18,6 @@ from adapters.mapping.rules import (
     MappingFile,
     RuleLevel,
 )
-from adapters.mapping.signs import SIGNED
 from canonical.answer import Answer
 from canonical.base import Canonical
 from canonical.identifiers import SHORT_CHARACTERS

@@ -10,12 +10,12 @@ from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage, NetworkReceipt, ReportStatus
-from adapters.mapping.contradictions import find_contradictions
-from adapters.mapping.custodian_statuses import unknown_status
-from adapters.mapping.field_classes import field_classes
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.read import ReadContext
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.field_classes import field_classes
+from adapters.mapping.converters.custodian_statuses import unknown_status
+from adapters.mapping.guards.contradictions import find_contradictions
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.reader.read import ReadContext
+from adapters.mapping.rules.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart, Stage, Text
 from canonical.settlement.cancellation_reasons import ALREADY_CANCELLED

@@ -9,9 +9,9 @@ from adapters.charsets import decode_text
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 from adapters.mapping.check import validate_mapping
-from adapters.mapping.diagnostics import MappingDiagnostic, add_line_numbers, parse_leniently
-from adapters.mapping.inheritance import LEAVES_OUT, ExtensionError, merge_mappings
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.diagnostics import MappingDiagnostic, add_line_numbers, parse_leniently
+from adapters.mapping.rules.inheritance import LEAVES_OUT, ExtensionError, merge_mappings
+from adapters.mapping.rules.rules import MappingFile
 from adapters.toml_text import parse_toml
 
 __all__ = ["MappingError", "MappingFile", "load_mapping"]

@@ -10,10 +10,10 @@ from collections.abc import Mapping as ReadOnly
 from typing import Any
 
 from adapters.format import Fields, Format
+from adapters.mapping.base.paths import Tree, get_first
 from adapters.mapping.mapping import write_native
-from adapters.mapping.paths import Tree, get_first
-from adapters.mapping.rules import FieldRule, MappingFile
-from adapters.mapping.write import LOST, native_text
+from adapters.mapping.rules.rules import FieldRule, MappingFile
+from adapters.mapping.writer.write import LOST, native_text
 from canonical.base import Canonical
 
 _SHORT = {"alias": {}, "identifier": {}, "alias_of_own": {"to": ("reference",)}}

@@ -14,20 +14,20 @@ from pydantic import TypeAdapter, ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.bond_terms import QUOTE, build_quote_problem, normalize_factor, sign_days_accrued
-from adapters.mapping.canonical_errors import build_native_problem, validate_document
-from adapters.mapping.descriptive_fields import amounts_add_up, may_be_descriptive
-from adapters.mapping.free_text import sanitize_remark
-from adapters.mapping.material_fields import drop_follow_on_problems, unread_material_fields
-from adapters.mapping.multipart import is_head_of_several, is_relevant, own_problems, read_parts
-from adapters.mapping.objections import has_doubtful_status, prefer_format_errors
-from adapters.mapping.paths import ABSENT, PRESENT, Tree, get_first, parse_path
-from adapters.mapping.read import LINE, MessageReading, ReadContext
-from adapters.mapping.rules import ZONE, MappingFile, RuleLevel, SaysRule
-from adapters.mapping.second_currency import complete_settlement_amounts, restore_trade_currency
-from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
-from adapters.mapping.stated_amounts import states_amounts
-from adapters.mapping.write import write_native
+from adapters.mapping.base.paths import ABSENT, PRESENT, Tree, get_first, parse_path
+from adapters.mapping.converters.free_text import sanitize_remark
+from adapters.mapping.guards.descriptive_fields import amounts_add_up, may_be_descriptive
+from adapters.mapping.guards.material_fields import drop_follow_on_problems, unread_material_fields
+from adapters.mapping.reader.bond_terms import QUOTE, build_quote_problem, normalize_factor, sign_days_accrued
+from adapters.mapping.reader.canonical_errors import build_native_problem, validate_document
+from adapters.mapping.reader.multipart import is_head_of_several, is_relevant, own_problems, read_parts
+from adapters.mapping.reader.objections import has_doubtful_status, prefer_format_errors
+from adapters.mapping.reader.read import LINE, MessageReading, ReadContext
+from adapters.mapping.reader.second_currency import complete_settlement_amounts, restore_trade_currency
+from adapters.mapping.reader.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.reader.stated_amounts import states_amounts
+from adapters.mapping.rules.rules import ZONE, MappingFile, RuleLevel, SaysRule
+from adapters.mapping.writer.write import write_native
 from canonical.identifiers import Reference
 from canonical.message import CLASSES, Kind, Message, part_reference
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened

@@ -11,11 +11,11 @@ from itertools import product
 from typing import Any
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import ABSENT, PRESENT, Path, Tree, get_first, parse_path, put
 from adapters.mapping.mapping import RAW
-from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, get_first, parse_path, put
-from adapters.mapping.read import ReadContext, read_one
-from adapters.mapping.rules import HERE, FieldRule, MappingFile
-from adapters.mapping.write import native_text
+from adapters.mapping.reader.read import ReadContext, read_one
+from adapters.mapping.rules.rules import HERE, FieldRule, MappingFile
+from adapters.mapping.writer.write import native_text
 from canonical.identifiers import LinkKind
 from canonical.message import CLASSES, Kind, Message
 

@@ -9,7 +9,7 @@ from contextlib import closing
 from datetime import date
 from typing import Final
 
-from adapters.mapping.settlement_parties import PARTY_READERS
+from adapters.mapping.standards.settlement_parties import PARTY_READERS
 from canonical.settlement.standing_details import StandingDetail, in_words
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.profiles import Need, find_profile

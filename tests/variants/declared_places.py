@@ -7,7 +7,7 @@ from message_variants import Variant
 from standard_syntaxes import load_fix_dictionary
 from variant_samples import Sample
 
-from adapters.mapping.field_classes import field_classes
+from adapters.mapping.base.field_classes import field_classes
 
 
 def is_declared(sample: Sample, operation: str, variant: Variant) -> bool:

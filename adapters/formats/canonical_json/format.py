@@ -17,8 +17,8 @@ from pydantic import Field, ValidationError
 from adapters.format import NativeMessage
 from adapters.formats.canonical_json.omissions import DERIVED, JsonFraction, fill_omissions, normalize_numbers
 from adapters.json_depth import exceeds_depth
-from adapters.mapping.canonical_errors import convert_pydantic_error
 from adapters.mapping.mapping import LEFT, Completer
+from adapters.mapping.reader.canonical_errors import convert_pydantic_error
 from adapters.validation_messages import DECIMAL_TEXT, NO_DATE
 from canonical.base import Canonical
 from canonical.identifiers import Party

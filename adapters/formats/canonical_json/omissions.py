@@ -14,9 +14,9 @@ from typing import Any, Final, get_args
 from pydantic import ValidationError
 from pydantic_core import to_jsonable_python
 
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import Completer
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import TAX
+from adapters.mapping.rules.tax_default import TAX
 from canonical.amounts import plain
 from canonical.base import Canonical
 from canonical.identifiers import Party

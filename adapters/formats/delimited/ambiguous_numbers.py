@@ -13,7 +13,7 @@ from adapters.formats.delimited.columns import FileHeader
 from adapters.formats.delimited.dialect import REMARKS, plain_name
 from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.rows import DelimitedRow, SheetRow
-from adapters.mapping.human_input import explain_bad_number
+from adapters.mapping.converters.human_input import explain_bad_number
 from canonical.problems import Problem, Rule, shortened
 
 _AROUND: Final = r"(?:[^\w.,]{0,3}|[A-Za-z]{3} ?| ?[A-Za-z]{3}|[円株口])"  # a sign, a currency, a unit

@@ -9,7 +9,12 @@ from typing import Final, NamedTuple
 
 from adapters.formats.delimited.grid import GridCell
 from adapters.formats.delimited.hints import PENCE, find_hints
-from adapters.mapping.human_input import is_dash, normalize_number, parse_ordered_date, parse_typed_date
+from adapters.mapping.converters.human_input import (
+    is_dash,
+    normalize_number,
+    parse_ordered_date,
+    parse_typed_date,
+)
 from canonical.amounts import DIGITS_MAX
 from canonical.security import YEARS
 

@@ -13,7 +13,7 @@ from adapters.formats.delimited.non_trade_rows import is_note
 from adapters.formats.delimited.row_labels import is_total
 from adapters.formats.delimited.rows import DelimitedRow
 from adapters.formats.delimited.shared_values import find_shared_value
-from adapters.mapping.human_input import is_ditto
+from adapters.mapping.converters.human_input import is_ditto
 
 
 class RowFiller:

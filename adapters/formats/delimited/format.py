@@ -43,7 +43,7 @@ from adapters.formats.delimited.sections import read_section_rows, survey_file
 from adapters.formats.delimited.shared_values import build_value_key, find_shared_value, report_conflicts
 from adapters.formats.delimited.workbook import is_workbook, read_workbook_rows
 from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
-from adapters.mapping.human_input import normalize_number
+from adapters.mapping.converters.human_input import normalize_number
 from adapters.sections import FileSection, FileSurvey
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 

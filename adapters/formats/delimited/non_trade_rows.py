@@ -21,7 +21,7 @@ from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.leftovers import find_title_leftover
 from adapters.formats.delimited.row_labels import is_total
 from adapters.formats.delimited.rows import WHOLE_FILE, DelimitedRow, FileRejectedError
-from adapters.mapping.human_input import normalize_number
+from adapters.mapping.converters.human_input import normalize_number
 from canonical.problems import Problem, Rule, shortened
 
 _ABOUT_COLUMNS: Final = frozenset(  # column descriptions found below the header or the last row

@@ -50,7 +50,7 @@ from adapters.formats.delimited.rows import (
     standardize_quotes,
 )
 from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
-from adapters.mapping.human_input import is_ditto
+from adapters.mapping.converters.human_input import is_ditto
 from adapters.sections import (
     NO_SECTION,
     ROWS_MAX,

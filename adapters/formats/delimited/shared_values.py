@@ -13,7 +13,7 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.cell_errors import is_error
-from adapters.mapping.human_input import DITTO_MARKS, normalize_number, parse_typed_date
+from adapters.mapping.converters.human_input import DITTO_MARKS, normalize_number, parse_typed_date
 from canonical.problems import Problem, Rule, shortened
 
 Cells = Sequence[tuple[int, str]]

@@ -19,7 +19,7 @@ from adapters.formats.delimited.grid_cells import Grid, GridCell, GridRow
 from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.non_trade_rows import parse_row_count
 from adapters.formats.delimited.row_labels import may_be_total
-from adapters.mapping.human_input import is_ditto
+from adapters.mapping.converters.human_input import is_ditto
 
 _HEADER_ROWS_MAX: Final = 50  # rows that are searched for the header
 _HEADER_HEIGHT_MAX: Final = 3

@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from typing import Any, Final
 
-from adapters.mapping.paths import Tree, parse_path, put
-from adapters.mapping.stated_conditions import STANDARD_ISSUER
-from adapters.mapping.written_chain import build_proprietary_id
+from adapters.mapping.base.paths import Tree, parse_path, put
+from adapters.mapping.standards.stated_conditions import STANDARD_ISSUER
+from adapters.mapping.standards.written_chain import build_proprietary_id
 from canonical.conditions import CODE_LISTS
 
 _ELEMENTS: Final = {

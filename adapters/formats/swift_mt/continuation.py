@@ -11,7 +11,7 @@ from typing import Any
 
 from adapters.format import Fields
 from adapters.formats.swift_mt.write import write_message
-from adapters.mapping.short_references import make_alias
+from adapters.mapping.converters.short_references import make_alias
 
 CHARACTERS_MAX = 10_000  # of a message with its headers and trailers
 ADDED_MAX = 200  # room for the headers and trailers that the client's interface and SWIFT add

@@ -11,8 +11,8 @@ from unicodedata import normalize
 
 from stdnum.isin import calc_check_digit
 
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.security_codes import read_security_code
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.security_codes import read_security_code
 from canonical.identifiers import Instrument, is_isin, is_japan_code
 from canonical.security import Coupon, SecurityKind, SecurityTerms
 from canonical.settlement.instruction import QuantityType

@@ -4,7 +4,7 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from adapters.mapping.market_names import find_country, find_mic
+from adapters.mapping.converters.market_names import find_country, find_mic
 
 JAPAN: Final = "JP"
 

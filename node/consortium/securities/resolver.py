@@ -32,7 +32,7 @@ from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import Final, NamedTuple
 
-from adapters.mapping.market_names import find_country
+from adapters.mapping.converters.market_names import find_country
 from adapters.messages import CodedText
 from canonical.security import SecurityKind
 from canonical.settlement.instruction import QuantityType

@@ -36,7 +36,7 @@ from adapters.formats.delimited.row_labels import is_total, may_be_total
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.workbook import is_workbook, open_workbook
 from adapters.layout import SampleColumn
-from adapters.mapping.human_input import is_damaged_code
+from adapters.mapping.converters.human_input import is_damaged_code
 from adapters.toml_text import parse_toml
 from canonical.problems import Problem, Rule, shortened
 

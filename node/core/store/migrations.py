@@ -16,7 +16,7 @@ from pathlib import Path
 
 import structlog
 
-from adapters.mapping.short_references import lookup_digest
+from adapters.mapping.converters.short_references import lookup_digest
 from node.core.base.systemd import notify
 from node.core.store import slice_counts
 from node.core.store.answer_migration import add_answer_parts, estimate_answer_bytes

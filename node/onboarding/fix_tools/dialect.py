@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import tomli_w
 
-from adapters.mapping.rules import FieldRule, GroupRule, RuleLevel
+from adapters.mapping.rules.rules import FieldRule, GroupRule, RuleLevel
 from canonical.problems import Rule
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.trial_parser import TrialRejection

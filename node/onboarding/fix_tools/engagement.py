@@ -10,7 +10,7 @@ from adapters.clock import current_time
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary
 from adapters.formats.fix.settings import FixSettings
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.message import Kind
 from node.consortium.network.network_file import Network
 from node.core.base.output_model import OutputModel

@@ -14,9 +14,9 @@ from adapters.format import NativeMessage
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FieldOrGroup
 from adapters.formats.fix.format import FixFormat
-from adapters.mapping.paths import ABSENT, PRESENT, Path, Tree, find, get_first, parse_path, put
-from adapters.mapping.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
-from adapters.mapping.write import native_text
+from adapters.mapping.base.paths import ABSENT, PRESENT, Path, Tree, find, get_first, parse_path, put
+from adapters.mapping.rules.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
+from adapters.mapping.writer.write import native_text
 from canonical.message import Kind, Message
 from canonical.problems import Problem, Rule
 from node.onboarding.fix_tools.sample_trade import SampleSubmission, SampleTrade

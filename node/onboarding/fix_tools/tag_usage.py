@@ -6,8 +6,8 @@ A place is the path of tags from the message to the field, without entry selecto
 import re
 from dataclasses import dataclass, field
 
-from adapters.mapping.paths import ABSENT, PRESENT, Path, parse_path
-from adapters.mapping.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
+from adapters.mapping.base.paths import ABSENT, PRESENT, Path, parse_path
+from adapters.mapping.rules.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
 
 _ORDINARY = re.compile(r"\d+")
 

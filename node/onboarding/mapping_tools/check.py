@@ -8,9 +8,9 @@ from pydantic import ValidationError
 
 from adapters.catalog import FORMATS, LAYOUTS
 from adapters.layout import LayoutFields
-from adapters.mapping.diagnostics import OF_FILE, MappingDiagnostic, add_line_numbers, closest_match
 from adapters.mapping.file import MappingError, load_mapping_leniently
-from adapters.mapping.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
+from adapters.mapping.rules.diagnostics import OF_FILE, MappingDiagnostic, add_line_numbers, closest_match
+from adapters.mapping.rules.rules import HERE, PARENT, FieldRule, MappingFile, RuleLevel
 from node.consortium.setup.package_data import shared_folder
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.instruction_check import check_instruction_mapping

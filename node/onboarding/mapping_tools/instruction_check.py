@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from typing import Final
 
 from adapters.format import FieldError, FormatSettings, NativeMessage
-from adapters.mapping.diagnostics import MappingDiagnostic
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.diagnostics import MappingDiagnostic
+from adapters.mapping.rules.rules import MappingFile
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import build_release, taking_back
 from node.consortium.setup.profiles import SettlementProfile

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from adapters.mapping.rules import RuleLevel
+from adapters.mapping.rules.rules import RuleLevel
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.mapping_tools.examples import (

@@ -13,7 +13,7 @@ from adapters.catalog import FORMATS
 from adapters.errors import YakujoError
 from adapters.format import Format, FormatSettings, NativeMessage
 from adapters.mapping.file import MappingError, load_mapping
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.reading_settings import ReadingSettings
 from node.consortium.setup.settings import ClientSettings, load_client_settings

@@ -5,7 +5,7 @@ from datetime import UTC
 
 from adapters.clock import current_time
 from adapters.format import NativeMessage
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from node.pipeline.clients.table_client import TableClient
 from node.pipeline.tables.base.limits import LINK_ROWS_MAX
 from node.pipeline.tables.columns.source import TableSource

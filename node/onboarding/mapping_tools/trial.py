@@ -12,7 +12,9 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator
 
 from adapters.format import NativeMessage
-from adapters.mapping.free_text import replace_undecoded
+from adapters.mapping.base.paths import Tree, get_first, parse_path
+from adapters.mapping.converters.free_text import replace_undecoded
+from adapters.mapping.guards.unread_content import UnreadContentGuard
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -27,14 +29,12 @@ from adapters.mapping.mapping import (
     locate_problems,
     read_native,
 )
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.parts_rule import PartsRule
-from adapters.mapping.paths import Tree, get_first, parse_path
-from adapters.mapping.read import ValueOrigin
-from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
-from adapters.mapping.tax_default import TAX, DefaultText
-from adapters.mapping.unread_content import UnreadContentGuard
-from adapters.mapping.unused_fields import find_unused_fields
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.reader.read import ValueOrigin
+from adapters.mapping.reader.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.reader.unused_fields import find_unused_fields
+from adapters.mapping.rules.parts_rule import PartsRule
+from adapters.mapping.rules.tax_default import TAX, DefaultText
 from canonical.amounts import plain
 from canonical.message import CLASSES, Kind, Role
 from canonical.problems import Problem, Rule

@@ -13,7 +13,7 @@ from adapters.formats.delimited.cell_values import POINT, is_blank, is_date, loo
 from adapters.formats.delimited.column_names import expand_words, is_identifier_name
 from adapters.formats.delimited.hints import find_status_word
 from adapters.formats.delimited.table import TableColumn
-from adapters.mapping.security_codes import detect_scheme
+from adapters.mapping.converters.security_codes import detect_scheme
 from node.consortium.securities.descriptions import read_product
 from node.pipeline.tables.answered_file import COLUMN_PREFIX
 from node.pipeline.tables.columns.action_codes import read_action_abbreviation, read_action_word

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Final
 
-from adapters.mapping.security_codes import detect_scheme
+from adapters.mapping.converters.security_codes import detect_scheme
 from canonical.identifiers import AccountScheme, is_isin, is_japan_code
 from node.onboarding.mapping_tools.trial import MappingTrialMessage
 from node.pipeline.tables.columns.column_guess import SECURITY

@@ -12,7 +12,7 @@ from adapters.document_tree import DocumentError, Element
 from adapters.formats.delimited.column_names import find_meaning
 from adapters.formats.delimited.table import Table
 from adapters.layout import SampleColumn
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from node.onboarding.mapping_tools.draft_options import AnswerError, SampleError
 from node.onboarding.mapping_tools.field_list import parse_field_list
 from node.onboarding.new_client.document_shape import FUNDS, NO_FUNDS, RECORDS, find_shape

@@ -5,7 +5,7 @@ from datetime import UTC
 from typing import Final
 
 from adapters.clock import current_time
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from canonical.message import Role
 from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.mapping_tools.draft_text import format_toml, render_undecided

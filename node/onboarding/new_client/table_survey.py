@@ -17,7 +17,7 @@ from adapters.formats.delimited.date_patterns import is_date_pattern
 from adapters.formats.delimited.recogniser import ColumnChoiceError, locate_choices
 from adapters.formats.delimited.table import RowKind, Table
 from adapters.layout import SampleColumn
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from adapters.messages import TEXTS
 from canonical.message import Role
 from node.onboarding.mapping_tools.draft_options import AnswerError, DraftOptions

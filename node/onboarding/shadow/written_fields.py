@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from adapters.format import Fields, NativeMessage
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
-from adapters.mapping.paths import Path, get_first, parse_path
-from adapters.mapping.rules import HERE, FieldRule, MappingFile, RuleLevel
+from adapters.mapping.base.paths import Path, get_first, parse_path
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
+from adapters.mapping.rules.rules import HERE, FieldRule, MappingFile, RuleLevel
 
 Names = tuple[str, ...]
 """The path of names to a native field, without entry selectors."""

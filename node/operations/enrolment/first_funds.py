@@ -17,7 +17,7 @@ from adapters.formats.delimited.recogniser import (
     measure_share,
 )
 from adapters.layout import SampleColumn
-from adapters.mapping.market_names import find_country
+from adapters.mapping.converters.market_names import find_country
 from canonical.identifiers import is_isin
 from canonical.settlement.participants import is_bic
 from node.consortium.setup.cards import SetupError

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from typing import Final
 
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.identifiers import FundAccount, Party
 from canonical.message import Role
 from canonical.problems import Problem

@@ -9,8 +9,8 @@ from typing import Final, TypeVar
 
 from pydantic import ValidationError
 
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 from canonical.identifiers import Instrument, LocalCode, is_japan_code
 from canonical.security import SecurityKind
 from node.consortium.network.act import (

@@ -7,8 +7,13 @@ from datetime import date
 from decimal import Decimal
 from typing import Any, Final
 
-from adapters.mapping.human_input import explain_bad_number, normalize_number, parse_typed_date, restore_code
-from adapters.mapping.spelling_variants import NO_VALUE
+from adapters.mapping.converters.human_input import (
+    explain_bad_number,
+    normalize_number,
+    parse_typed_date,
+    restore_code,
+)
+from adapters.mapping.reader.spelling_variants import NO_VALUE
 from canonical.security import AccrualConvention, SecurityKind
 
 COUPON_COLUMNS: Final = {

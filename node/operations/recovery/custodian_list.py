@@ -26,7 +26,7 @@ from adapters.formats.delimited.rows import check_size
 from adapters.formats.delimited.table import has_total_label, texts_of
 from adapters.formats.delimited.workbook import is_workbook, open_workbook
 from adapters.layout import SampleColumn
-from adapters.mapping.human_input import infer_date_order
+from adapters.mapping.converters.human_input import infer_date_order
 from canonical.settlement.instruction import Movement
 
 REQUIRED_TERMS: Final = ("quantity", "amount", "settlement date", "account")

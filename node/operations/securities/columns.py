@@ -25,9 +25,9 @@ from adapters.formats.delimited.recogniser import (
     recognise_columns,
 )
 from adapters.layout import SampleColumn
-from adapters.mapping.currency import MINOR_PRICE_UNITS
-from adapters.mapping.human_input import normalize_code
-from adapters.mapping.market_names import find_country, find_mic
+from adapters.mapping.base.currency import MINOR_PRICE_UNITS
+from adapters.mapping.converters.human_input import normalize_code
+from adapters.mapping.converters.market_names import find_country, find_mic
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import is_isin
 from canonical.security import SecurityKind

@@ -29,7 +29,7 @@ from adapters.formats.delimited.grid import GridCell, decode_table, read_grid
 from adapters.formats.delimited.recogniser import ColumnChoiceError, RivalColumns, build_columns
 from adapters.formats.delimited.rows import FileRejectedError, split_lines
 from adapters.formats.delimited.workbook import is_workbook
-from adapters.mapping.human_input import normalize_code, parse_typed_date
+from adapters.mapping.converters.human_input import normalize_code, parse_typed_date
 from canonical.identifiers import INVISIBLE, is_isin, is_japan_code
 from canonical.security import Coupon
 from canonical.settlement.instruction import QuantityType

@@ -7,8 +7,8 @@ from functools import partial
 from itertools import product
 
 from adapters.format import NativeMessage
-from adapters.mapping.capacities import read_capacities
-from adapters.mapping.carried_fields import read_carried_fields
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.security_codes import IDENTIFIED_ISIN
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -20,12 +20,12 @@ from adapters.mapping.mapping import (
     MappingResult,
     ReadContext,
 )
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.paths import Tree
-from adapters.mapping.security_codes import IDENTIFIED_ISIN
-from adapters.mapping.settlement_annotations import annotate_settlement
-from adapters.mapping.tax_default import DefaultText
-from adapters.mapping.unused_fields import find_unused_fields
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.reader.unused_fields import find_unused_fields
+from adapters.mapping.rules.tax_default import DefaultText
+from adapters.mapping.standards.capacities import read_capacities
+from adapters.mapping.standards.carried_fields import read_carried_fields
+from adapters.mapping.standards.settlement_annotations import annotate_settlement
 from canonical.as_stated import AsStated
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import Party, SecurityCode, SecurityScheme, short_form

@@ -10,9 +10,9 @@ from typing import Final
 from adapters.errors import YakujoError
 from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import TEXT, CanonicalJson, parse_submission
+from adapters.mapping.guards.unread_content import UnreadContentGuard
 from adapters.mapping.mapping import SENDER, MappingResult
-from adapters.mapping.multipart import is_head
-from adapters.mapping.unread_content import UnreadContentGuard
+from adapters.mapping.reader.multipart import is_head
 from canonical.message import Role
 from canonical.problems import Rule
 from node.consortium.setup.reading_settings import ReadingSettings

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.identifiers import Party
 from canonical.message import Role
 from node.onboarding.mapping_tools.pasted_text import NO_BIC

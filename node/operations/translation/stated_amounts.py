@@ -8,9 +8,9 @@ from typing import Final
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import ReadContext
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.tax_default import DefaultText
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.rules.tax_default import DefaultText
 from canonical.amounts import plain, total
 from canonical.as_stated import CommissionBasis, PreliminaryCommission
 from canonical.currencies import MINOR_UNITS

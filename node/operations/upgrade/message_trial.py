@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from adapters.clock import SYSTEM_CLOCK, use_clock
-from adapters.mapping.multipart import is_head
+from adapters.mapping.reader.multipart import is_head
 from canonical.submission import Submission
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, raw_table

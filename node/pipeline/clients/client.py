@@ -15,7 +15,9 @@ from adapters.clock import current_time
 from adapters.corrected_cells import correct_message
 from adapters.errors import YakujoError
 from adapters.format import Format, NativeMessage, merge_files
+from adapters.mapping.base.paths import get_first
 from adapters.mapping.file import MappingError, MappingFile, load_mapping
+from adapters.mapping.guards.unread_content import UnreadContentGuard
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -29,14 +31,12 @@ from adapters.mapping.mapping import (
     locate_problems,
     read_native,
 )
-from adapters.mapping.objections import find_relevant_doubts
-from adapters.mapping.paths import get_first
-from adapters.mapping.price_units import NO_PRICE_TYPE, PERCENT, writes_percent
+from adapters.mapping.reader.objections import find_relevant_doubts
+from adapters.mapping.reader.price_units import NO_PRICE_TYPE, PERCENT, writes_percent
+from adapters.mapping.reader.replaced_allocations import dump_accounts, match_replaced_allocations
 from adapters.mapping.reconstruct import reconstruct_native
-from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
-from adapters.mapping.rules import DIFFERENCES
-from adapters.mapping.unread_content import UnreadContentGuard
-from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
+from adapters.mapping.rules.rules import DIFFERENCES
+from adapters.mapping.writer.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section
 from canonical.answer import Answer, AnswerStatus, with_plain_id
 from canonical.contracts.facade import account_key

@@ -15,10 +15,10 @@ from typing import Final
 from pydantic import BaseModel
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import MappingResult, read_reference
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.paths import Tree
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.rules.rules import MappingFile
 from canonical.amounts import total
 from canonical.as_stated import CommissionBasis
 from canonical.message import AllocationInstruction, AllocationResponse, BlockResponse, Cancellation, Message

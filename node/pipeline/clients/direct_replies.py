@@ -10,8 +10,8 @@ from datetime import date
 from pydantic import BaseModel
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import without_exclusions
 from adapters.mapping.mapping import MappingResult, read_reference
-from adapters.mapping.paths import without_exclusions
 from adapters.messages import code_of, translate
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from adapters.mapping.rules import FieldRule, MappingFile, RuleLevel
+from adapters.mapping.rules.rules import FieldRule, MappingFile, RuleLevel
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.writers.instruction_address import takes_receiver
 

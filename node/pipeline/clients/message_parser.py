@@ -6,19 +6,19 @@ from decimal import Decimal
 from functools import partial
 
 from adapters.format import NativeMessage
-from adapters.mapping.capacities import read_capacities
-from adapters.mapping.carried_fields import read_carried_fields
+from adapters.mapping.converters.security_codes import OWN_CODE
 from adapters.mapping.custodian import read_custodian
-from adapters.mapping.execution_reports import ReportKind, read_report, restate_as_ended
+from adapters.mapping.guards.material_fields import WITH_TRADE
+from adapters.mapping.guards.unread_content import UnreadRecords
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.material_fields import WITH_TRADE
-from adapters.mapping.multipart import own_reference
-from adapters.mapping.order_formats import list_fix_formats
-from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.security_codes import OWN_CODE
-from adapters.mapping.settlement_annotations import annotate_settlement
-from adapters.mapping.unread_content import UnreadRecords
+from adapters.mapping.reader.multipart import own_reference
+from adapters.mapping.reader.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.standards.capacities import read_capacities
+from adapters.mapping.standards.carried_fields import read_carried_fields
+from adapters.mapping.standards.execution_reports import ReportKind, read_report, restate_as_ended
+from adapters.mapping.standards.order_formats import list_fix_formats
+from adapters.mapping.standards.settlement_annotations import annotate_settlement
 from adapters.sections import unpack_section
 from adapters.statement import StatementLine
 from canonical.journal.stances import read_objections

@@ -3,8 +3,8 @@
 import re
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import find, parse_path
-from adapters.mapping.rules import FieldRule, MappingFile
+from adapters.mapping.base.paths import find, parse_path
+from adapters.mapping.rules.rules import FieldRule, MappingFile
 
 _CHOICE = re.compile(r"\[[^]]*\]")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from adapters.charsets import UTF_8, find_codec
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from adapters.secret_files import is_credential
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, NodeSettings

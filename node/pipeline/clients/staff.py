@@ -13,7 +13,7 @@ from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import CANONICAL, Submitted
 from adapters.links.http.settings import HttpLinkSettings
 from adapters.mapping.mapping import LEFT, RAW, Completer, MappingResult, locate_problems, read_native
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.answer import Answer
 from canonical.encoding import canonical_bytes
 from canonical.message import Message

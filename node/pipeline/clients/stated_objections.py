@@ -5,7 +5,7 @@ from typing import Any, Final, NamedTuple
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult, read_reference
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.journal.stances import Stance, StanceKind, read_objections
 from canonical.message import Kind
 from node.pipeline.clients.native_fields import text_at

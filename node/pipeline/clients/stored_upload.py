@@ -12,7 +12,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from adapters.catalog import FORMATS
 from adapters.format import Format
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from node.pipeline.tables.answered_file import split_answers
 
 _MARK: Final = b"\0yakujo sheet\n"

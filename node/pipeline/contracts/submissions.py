@@ -7,7 +7,7 @@ from functools import partial
 
 import structlog
 
-from adapters.mapping.short_references import PARTS_MAX, lookup_digest
+from adapters.mapping.converters.short_references import PARTS_MAX, lookup_digest
 from canonical.contracts.facade import Feature, clear_part_caches, find_due_rematch, has_feature
 from canonical.contracts.state import Decision, View
 from canonical.hearing import Copied

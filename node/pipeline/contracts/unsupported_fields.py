@@ -3,7 +3,7 @@
 The releases that ran such a version skipped the entry as unreadable, so every replay must skip it too.
 """
 
-from adapters.mapping.machine_values import PRICE_DECIMALS_MAX
+from adapters.mapping.converters.machine_values import PRICE_DECIMALS_MAX
 from canonical.amounts import LATER_FEE_KINDS, Price
 from canonical.conditions import get_carried
 from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS, WITHOUT_SETTLEMENT_DETAILS

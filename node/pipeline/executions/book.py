@@ -14,7 +14,7 @@ from typing import Final
 
 from pydantic import TypeAdapter
 
-from adapters.mapping.execution_reports import ReportKind
+from adapters.mapping.standards.execution_reports import ReportKind
 from canonical.identifiers import LinkKind
 from canonical.journal.entry import name_security
 from node.core.store.statements import declare

@@ -15,7 +15,7 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from adapters.mapping.execution_reports import Shares
+from adapters.mapping.standards.execution_reports import Shares
 from canonical.journal.entry import Line, OrderTotal
 from canonical.journal.objections import shorten_digest
 from canonical.message import Role

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from decimal import Decimal
 
-from adapters.mapping.execution_reports import Shares
+from adapters.mapping.standards.execution_reports import Shares
 from canonical.journal.entry import Line, add_lines
 from canonical.message import Confirmation
 from node.core.store.errors import ArchivedDayError

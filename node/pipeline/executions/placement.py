@@ -11,7 +11,7 @@ from datetime import timedelta
 from enum import Enum, Flag, auto
 from typing import Final, NamedTuple, TypeAlias
 
-from adapters.mapping.execution_reports import ReportKind, Shares
+from adapters.mapping.standards.execution_reports import ReportKind, Shares
 from node.pipeline.executions.records import DayCandidate, Entry, Execution, Order, OrderDay, open_day
 from node.pipeline.executions.totals import (
     ChangeFit,

@@ -6,8 +6,8 @@ from typing import Final
 
 from pydantic import TypeAdapter
 
-from adapters.mapping.execution_reports import NativeReport, ReportKind, Shares
 from adapters.mapping.mapping import MappingResult, read_reference
+from adapters.mapping.standards.execution_reports import NativeReport, ReportKind, Shares
 from canonical.identifiers import Party
 from canonical.message import Cancellation, ExecutionNotice, Message
 from canonical.release.arithmetic import CONTEXT, price_step

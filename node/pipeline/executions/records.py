@@ -6,7 +6,7 @@ from decimal import Decimal
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from adapters.mapping.execution_reports import ReportKind, Shares
+from adapters.mapping.standards.execution_reports import ReportKind, Shares
 from canonical.identifiers import Link, LinkKind
 from canonical.journal.entry import name_security
 from canonical.message import Message

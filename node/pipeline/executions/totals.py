@@ -9,7 +9,7 @@ from decimal import Decimal, localcontext
 from enum import IntEnum
 from typing import Final, NamedTuple
 
-from adapters.mapping.execution_reports import ReportKind, Shares
+from adapters.mapping.standards.execution_reports import ReportKind, Shares
 from canonical.release.arithmetic import CONTEXT
 from node.pipeline.executions.records import NOTHING, DayCandidate, Execution, OrderDay
 

@@ -7,7 +7,7 @@ from itertools import count
 
 from pydantic import ValidationError
 
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.contracts.facade import relationship
 from canonical.message import Message
 from canonical.submission import Submission

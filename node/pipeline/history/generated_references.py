@@ -5,7 +5,7 @@ import sqlite3
 from collections.abc import Collection
 from typing import Final
 
-from adapters.mapping.short_references import lookup_digest
+from adapters.mapping.converters.short_references import lookup_digest
 from canonical.agreed.record import AgreedPart, AgreedTrade
 from canonical.message import Affirmation, Kind, whole_reference
 from canonical.result import Result

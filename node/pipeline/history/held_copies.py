@@ -14,7 +14,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from adapters.mapping.short_references import lookup_digest
+from adapters.mapping.converters.short_references import lookup_digest
 from canonical.encoding import digest
 from canonical.message import Message
 from canonical.submission import MESSAGES_MAX

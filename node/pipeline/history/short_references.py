@@ -3,7 +3,7 @@
 import sqlite3
 from collections.abc import Iterator, Mapping
 
-from adapters.mapping.short_references import CHARACTERS, expand_alias, is_alias_of, parse_alias
+from adapters.mapping.converters.short_references import CHARACTERS, expand_alias, is_alias_of, parse_alias
 from canonical.message import Message
 from canonical.submission import Submission
 from node.core.store.statements import declare

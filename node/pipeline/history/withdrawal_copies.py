@@ -8,7 +8,7 @@ import sqlite3
 from collections.abc import Iterable
 from typing import Final
 
-from adapters.mapping.short_references import PARTS_MAX, lookup_digest
+from adapters.mapping.converters.short_references import PARTS_MAX, lookup_digest
 from canonical.encoding import digest
 from canonical.message import Message, whole_reference
 from canonical.submission import SUBMISSION

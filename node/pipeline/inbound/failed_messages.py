@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import own_reference
+from adapters.mapping.reader.multipart import own_reference
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import raw_table

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import is_head
-from adapters.mapping.parts_rule import PartsRule
+from adapters.mapping.reader.multipart import is_head
+from adapters.mapping.rules.parts_rule import PartsRule
 from node.core.store import raw_table
 from node.core.store.part_table import (
     PARTS_MAX,

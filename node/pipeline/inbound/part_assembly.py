@@ -15,8 +15,8 @@ from dataclasses import replace
 from itertools import chain
 
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import own_problems, own_reference, read_own_field
-from adapters.mapping.parts_rule import PartsRule
+from adapters.mapping.reader.multipart import own_problems, own_reference, read_own_field
+from adapters.mapping.rules.parts_rule import PartsRule
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.message import Cancellation, Kind, Message

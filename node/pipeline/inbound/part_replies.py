@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import attribute_to_part
+from adapters.mapping.reader.multipart import attribute_to_part
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.message import Kind, Role

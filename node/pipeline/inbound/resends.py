@@ -13,7 +13,7 @@ from datetime import date
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import is_head, own_reference
+from adapters.mapping.reader.multipart import is_head, own_reference
 from adapters.messages import CodedText
 from canonical.answer import AnswerStatus
 from canonical.contracts.facade import account_key

@@ -12,7 +12,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from adapters.mapping.replaced_allocations import match_replaced_allocations
+from adapters.mapping.reader.replaced_allocations import match_replaced_allocations
 from canonical.agreed.record import AgreedPart, AgreedTrade
 from canonical.as_stated import AsStated
 from canonical.capacities import narrow_to_fund, select_capacities

@@ -7,8 +7,8 @@ from functools import partial
 from typing import NamedTuple
 
 from adapters.mapping.file import MappingFile
-from adapters.mapping.replaced_allocations import match_replaced_allocations
-from adapters.mapping.write import TAKEN_BACK
+from adapters.mapping.reader.replaced_allocations import match_replaced_allocations
+from adapters.mapping.writer.write import TAKEN_BACK
 from canonical.agreed.record import AgreedTrade
 from canonical.encoding import digest
 from canonical.identifiers import FundAccount

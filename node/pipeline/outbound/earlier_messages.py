@@ -18,7 +18,7 @@ from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
-from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
+from adapters.mapping.reader.replaced_allocations import dump_accounts, match_replaced_allocations
 from canonical.amounts import Charge, Money, Price, plain
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
 from canonical.capacities import narrow_to_fund

@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Iterator
 from itertools import islice
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
 from canonical.identifiers import FundAccount

@@ -8,7 +8,7 @@ from typing import Final
 from adapters.formats.delimited.column_names import normalize_name, rank_heading
 from adapters.formats.delimited.recogniser import IGNORED, SUGGESTIVE, ColumnField, measure_share
 from adapters.layout import SampleColumn
-from adapters.mapping.market_names import find_country
+from adapters.mapping.converters.market_names import find_country
 from canonical.settlement.participants import is_bic
 from node.pipeline.ssis.ssi_input import COLUMNS
 from node.pipeline.tables.columns.ssi_headings import (

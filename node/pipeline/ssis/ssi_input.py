@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from adapters.mapping.human_input import parse_typed_date
-from adapters.mapping.market_names import find_country
+from adapters.mapping.converters.human_input import parse_typed_date
+from adapters.mapping.converters.market_names import find_country
 from canonical.chain import ChainParty, ChainRole
 from canonical.chain_comparison import flatten_side
 from canonical.encoding import canonical_bytes

@@ -18,8 +18,8 @@ from adapters.formats.delimited.grid import to_unicode
 from adapters.formats.delimited.recogniser import IGNORED, ColumnChoiceError
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.layout import SampleColumn
-from adapters.mapping.human_input import infer_date_order, is_ordered_date, parse_ordered_date
-from adapters.mapping.market_names import find_country
+from adapters.mapping.converters.human_input import infer_date_order, is_ordered_date, parse_ordered_date
+from adapters.mapping.converters.market_names import find_country
 from adapters.messages import CodedText
 from canonical.currencies import MINOR_UNITS
 from canonical.settlement.participants import is_among, is_bic

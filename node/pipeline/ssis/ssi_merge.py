@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
-from adapters.mapping.human_input import is_damaged_code
+from adapters.mapping.converters.human_input import is_damaged_code
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.settlement.standing_details import Keys, StandingDetail
 from node.consortium.network_state.state import NetworkState

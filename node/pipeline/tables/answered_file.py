@@ -9,7 +9,7 @@ from typing import Final
 
 from pydantic import BaseModel, ValidationError
 
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 
 COLUMN_PREFIX: Final = "column:"
 """Followed by a heading, it names the answer that assigns this column."""

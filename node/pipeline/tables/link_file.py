@@ -12,9 +12,9 @@ from stdnum import bic
 
 from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.table import Table
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import MappingResult, read_reference
-from adapters.mapping.paths import Tree
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.message import Cancellation, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from adapters.mapping.settlement_parties import PARTY_CODE
+from adapters.mapping.standards.settlement_parties import PARTY_CODE
 from canonical.message import Message, Role
 from canonical.settlement.annotations import list_settlements, with_settlements
 from canonical.settlement.participants import Participant, format_participant, is_same_participant

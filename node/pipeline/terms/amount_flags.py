@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from node.pipeline.terms.fix_amounts import positive_number
 
 

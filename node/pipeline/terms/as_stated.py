@@ -12,9 +12,9 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.security_codes import OWN_CODE
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import Tree
-from adapters.mapping.security_codes import OWN_CODE
 from canonical.amounts import total
 from canonical.as_stated import AsStated, CommissionBasis, PreliminaryCommission
 from canonical.contracts.facade import Stating

@@ -11,8 +11,8 @@ from decimal import Decimal
 from typing import Any
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import states_tax
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.tax_default import states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import EXACT, rounded

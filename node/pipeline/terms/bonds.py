@@ -15,9 +15,13 @@ from decimal import Decimal
 from typing import Any, Final
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.machine_values import PRICE_DECIMALS_MAX, hundredth_of_price, is_binary_fraction
-from adapters.mapping.paths import Tree
-from adapters.mapping.price_units import PER_UNIT, PERCENT, PRICE_BY
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.machine_values import (
+    PRICE_DECIMALS_MAX,
+    hundredth_of_price,
+    is_binary_fraction,
+)
+from adapters.mapping.reader.price_units import PER_UNIT, PERCENT, PRICE_BY
 from adapters.messages import CodedText
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT

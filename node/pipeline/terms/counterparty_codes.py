@@ -7,8 +7,8 @@ BIC too. They are its `counterparties`, and then its firm's codes for its guests
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import Completer
-from adapters.mapping.paths import Tree
 from canonical.message import Role
 from canonical.problems import Problem
 from canonical.settlement.participants import is_among

@@ -15,9 +15,9 @@ from decimal import Decimal, localcontext
 from itertools import starmap
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.bond_terms import QUOTE
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import states_tax
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.reader.bond_terms import QUOTE
+from adapters.mapping.rules.tax_default import states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain
 from canonical.calculation.selection import group_parts

@@ -15,9 +15,9 @@ from decimal import Decimal
 from itertools import product
 from typing import Final, NamedTuple
 
-from adapters.mapping.machine_values import hundredth_of_price
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import TAX, states_tax
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.machine_values import hundredth_of_price
+from adapters.mapping.rules.tax_default import TAX, states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded, spread

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from datetime import date, timedelta
 from decimal import Decimal
 
-from adapters.mapping.bond_terms import EX_COUPON
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.reader.bond_terms import EX_COUPON
 from adapters.messages import CodedText
 from canonical.amounts import DIGITS_MAX
 from canonical.calculation.accrued import Accrual, accrual_on

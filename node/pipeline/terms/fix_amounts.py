@@ -9,8 +9,8 @@ from dataclasses import replace
 from decimal import Decimal, InvalidOperation
 from typing import Final
 
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import Tree
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Message
 from canonical.trade import BlockFigures, FundFigures

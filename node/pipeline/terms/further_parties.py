@@ -11,7 +11,7 @@ from datetime import date
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from adapters.messages import CodedText
 from canonical.identifiers import FundAccount, Party
 from canonical.message import Role

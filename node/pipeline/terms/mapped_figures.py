@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Final
 
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import TAX
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.tax_default import TAX
 from canonical.amounts import DIGITS_MAX
 from canonical.currencies import MINOR_UNITS
 from canonical.trade import Figure, Side

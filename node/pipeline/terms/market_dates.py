@@ -16,10 +16,10 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.machine_values import fix_time_to_iso
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.machine_values import fix_time_to_iso
 from adapters.mapping.mapping import ZONE
-from adapters.mapping.paths import Tree
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from adapters.messages import CodedText
 from canonical.calendar import calendar_named
 from canonical.market import Market

@@ -11,9 +11,9 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.order_formats import STANDARDS, WORD, parse_order_format, read_standard_codes
-from adapters.mapping.paths import Tree
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.standards.order_formats import STANDARDS, WORD, parse_order_format, read_standard_codes
 from adapters.messages import CodedText
 from canonical.contracts.facade import Stating
 from canonical.problems import Problem, Rule

@@ -5,10 +5,10 @@ from decimal import Decimal, localcontext
 from typing import Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.inheritance import WITHOUT_AMOUNTS
+from adapters.mapping.base.paths import Tree, find, parse_path
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import Tree, find, parse_path
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.inheritance import WITHOUT_AMOUNTS
+from adapters.mapping.rules.rules import MappingFile
 from canonical.problems import Rule
 from canonical.release.arithmetic import CONTEXT
 from canonical.trade import Figure

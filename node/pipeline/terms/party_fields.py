@@ -11,11 +11,11 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 
 from adapters.format import NativeMessage
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.base.paths import Tree, find, get_first, parse_path
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 from adapters.mapping.file import load_mapping
-from adapters.mapping.paths import Tree, find, get_first, parse_path
-from adapters.mapping.rules import MappingFile, RuleLevel
+from adapters.mapping.rules.rules import MappingFile, RuleLevel
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.reading_settings import ReadingSettings
 

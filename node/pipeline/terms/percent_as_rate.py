@@ -5,7 +5,7 @@ It would be a hundred times too high. The net amount shows which of the two the 
 
 from decimal import Decimal
 
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT
 

@@ -11,10 +11,10 @@ from collections import defaultdict
 from decimal import Decimal, localcontext
 from typing import Final
 
-from adapters.mapping.bond_terms import QUOTE, build_quote_problem
-from adapters.mapping.machine_values import PRICE_DECIMALS_MAX
-from adapters.mapping.paths import Tree
-from adapters.mapping.price_units import PERCENT, PRICE_BY
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.machine_values import PRICE_DECIMALS_MAX
+from adapters.mapping.reader.bond_terms import QUOTE, build_quote_problem
+from adapters.mapping.reader.price_units import PERCENT, PRICE_BY
 from canonical.problems import Problem
 from canonical.release.arithmetic import CONTEXT
 from canonical.trade import Figure

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Getter, Tree, compile_getter, parse_path
-from adapters.mapping.price_units import PERCENT, PRICE_BY, stated_minor_unit, writes_price_type
-from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.base.paths import Getter, Tree, compile_getter, parse_path
+from adapters.mapping.reader.price_units import PERCENT, PRICE_BY, stated_minor_unit, writes_price_type
+from adapters.mapping.rules.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
 from adapters.messages import CodedText
 from canonical.amounts import Price
 from canonical.message import Message, Said

@@ -4,7 +4,7 @@ from datetime import date
 from typing import Final
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from adapters.messages import CodedText
 from canonical.identifiers import Instrument
 from canonical.message import Message

@@ -8,10 +8,10 @@ from typing import Final
 from pydantic import ValidationError
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.paths import Tree
-from adapters.mapping.price_units import stated_minor_unit
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.reader.price_units import stated_minor_unit
+from adapters.mapping.rules.rules import MappingFile
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.trade import FundFigures, Side
 from node.pipeline.terms.block_gross import check_block_gross

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from adapters.mapping.converter import RuleOptions
-from adapters.mapping.converters import CONVERTERS
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.converter import RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 from canonical.guest_ids import is_guest_id
 from canonical.identifiers import Party
 from canonical.message import Role

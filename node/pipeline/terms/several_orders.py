@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 
 from pydantic import TypeAdapter, ValidationError
 
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.identifiers import ORDERS_MAX, LinkKind, Reference
 
 # Set by mappings for this module only:

@@ -9,8 +9,8 @@ from decimal import ROUND_DOWN, ROUND_HALF_UP, ROUND_UP, Decimal
 from itertools import product
 from typing import Final
 
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import TAX, states_tax
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.tax_default import TAX, states_tax
 from adapters.messages import CodedText
 from canonical.amounts import FeeKind
 from canonical.trade import Figure, Side

@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS, MINOR_PRICE_UNITS
-from adapters.mapping.human_input import parse_market_code
-from adapters.mapping.paths import Tree, compile_getter, parse_path
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.security_codes import IDENTIFIED_ISIN, OWN_CODE, is_about_security
-from adapters.mapping.spelling_variants import NO_VALUE
-from adapters.mapping.steps import normalize_currency
+from adapters.mapping.base.currency import CURRENCY_OF_OTHER_PARTS, MINOR_PRICE_UNITS
+from adapters.mapping.base.paths import Tree, compile_getter, parse_path
+from adapters.mapping.converters.human_input import parse_market_code
+from adapters.mapping.converters.security_codes import IDENTIFIED_ISIN, OWN_CODE, is_about_security
+from adapters.mapping.reader.spelling_variants import NO_VALUE
+from adapters.mapping.reader.steps import normalize_currency
+from adapters.mapping.rules.rules import MappingFile
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import SecurityScheme
 from canonical.problems import Problem, Rule

@@ -12,8 +12,8 @@ from decimal import Decimal
 from typing import Any, Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
-from adapters.mapping.rules import MappingFile, RuleLevel
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.rules import MappingFile, RuleLevel
 from canonical.amounts import plain, total
 
 _ALLOCATIONS: Final = (("fix", "J"), ("fix", "AS"))

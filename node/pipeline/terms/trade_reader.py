@@ -6,13 +6,13 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
-from adapters.mapping.human_input import parse_market_code
-from adapters.mapping.inheritance import WITHOUT_AMOUNTS
+from adapters.mapping.base.currency import CURRENCY_OF_OTHER_PARTS
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.human_input import parse_market_code
 from adapters.mapping.mapping import Completer, MappingResult, ReadContext
-from adapters.mapping.multipart import is_head_of_several
-from adapters.mapping.paths import Tree
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.reader.multipart import is_head_of_several
+from adapters.mapping.rules.inheritance import WITHOUT_AMOUNTS
+from adapters.mapping.rules.rules import MappingFile
 from adapters.messages import CodedText
 from canonical.market import market_for
 from canonical.message import CLASSES

@@ -8,8 +8,8 @@ from datetime import date
 from decimal import Decimal
 from typing import Final
 
-from adapters.mapping import second_currency
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.reader import second_currency
 from adapters.messages import CodedText
 from canonical.calculation.arithmetic import tax_rate_on
 from canonical.calculation.selection import select_tax_rate

@@ -6,8 +6,8 @@ import json
 from collections.abc import Sequence
 from decimal import Decimal
 
+from adapters.mapping.base.paths import Tree
 from adapters.mapping.mapping import Completer
-from adapters.mapping.paths import Tree
 from canonical.amounts import total
 from canonical.problems import Problem
 

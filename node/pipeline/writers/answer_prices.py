@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
-from adapters.mapping.currency import MINOR_PRICE_UNITS
-from adapters.mapping.paths import Tree
-from adapters.mapping.price_units import MINOR_UNITS_WANTED, PERCENT, PERCENT_UNWANTED, PRICE_UNIT
-from adapters.mapping.rules import DIFFERENCES, ECHO
+from adapters.mapping.base.currency import MINOR_PRICE_UNITS
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.reader.price_units import MINOR_UNITS_WANTED, PERCENT, PERCENT_UNWANTED, PRICE_UNIT
+from adapters.mapping.rules.rules import DIFFERENCES, ECHO
 from canonical.amounts import plain
 from canonical.difference_words import difference_text
 from canonical.result import Difference

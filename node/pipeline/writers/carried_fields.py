@@ -10,8 +10,8 @@ from copy import deepcopy
 from dataclasses import replace
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree, find, parse_path, put
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.paths import Tree, find, parse_path, put
+from adapters.mapping.rules.rules import MappingFile
 from canonical.conditions import CarriedField, get_carried
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.carried_fields import KNOWN_FIELDS, is_informative

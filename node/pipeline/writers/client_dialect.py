@@ -16,8 +16,8 @@ from dataclasses import replace
 from typing import Any, Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
-from adapters.mapping.tax_default import TAX
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.rules.tax_default import TAX
 from canonical.answer import Answer, AnswerStatus, Finality
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.message import Message, Role

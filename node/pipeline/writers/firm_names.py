@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from adapters.mapping.paths import Tree
-from adapters.mapping.settlement_parties import PARTY_CODE
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.standards.settlement_parties import PARTY_CODE
 from canonical.identifiers import Party
 from canonical.message import Role
 from canonical.settlement.participants import is_among, is_bic

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.release.parties import Recipient, find_stated_custodian
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.participants import find_custodian, is_among

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
-from adapters.mapping.fee_kinds import FEES
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.write import FACE, PARTIES
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.writer.fee_kinds import FEES
+from adapters.mapping.writer.write import FACE, PARTIES
 from canonical.amounts import plain
 from canonical.settlement.breakdown import break_down
 from canonical.settlement.instruction import QuantityType, SettlementInstruction

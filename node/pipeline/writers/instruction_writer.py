@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, TypeAlias
 
 from adapters.format import FieldError, FormatSettings, NativeMessage
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.write import write_tree
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.writer.write import write_tree
 from canonical.conditions import ADVISORY, BINDING
 from canonical.depositories import BRIDGE, find_depository
 from canonical.release.finding import Finding, Supplier, build_finding

@@ -7,10 +7,10 @@ from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.capacities import has_capacity, write_capacity
-from adapters.mapping.paths import Tree, find, parse_path, replace_text
-from adapters.mapping.short_references import make_alias
-from adapters.mapping.stated_conditions import SHORT_SALES
+from adapters.mapping.base.paths import Tree, find, parse_path, replace_text
+from adapters.mapping.converters.short_references import make_alias
+from adapters.mapping.standards.capacities import has_capacity, write_capacity
+from adapters.mapping.standards.stated_conditions import SHORT_SALES
 from canonical.amounts import FeeKind, plain
 from canonical.identifiers import REMARK_CHARACTERS_MAX
 from canonical.message import Confirmation, Said

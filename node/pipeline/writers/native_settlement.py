@@ -8,10 +8,10 @@ from typing import Final, TypeVar
 
 from adapters.catalog import FORMATS
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
-from adapters.mapping.settlement_parties import PARTY_READERS
-from adapters.mapping.stated_conditions import SHORT_SALES
-from adapters.mapping.written_chain import (
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.standards.settlement_parties import PARTY_READERS
+from adapters.mapping.standards.stated_conditions import SHORT_SALES
+from adapters.mapping.standards.written_chain import (
     name_owner,
     refer_to_database,
     write_fix_chain,

@@ -5,9 +5,9 @@ from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
 from adapters.format import FormatSettings, NativeMessage
-from adapters.mapping.paths import Tree, find, get_first
-from adapters.mapping.rules import FieldRule, MappingFile
-from adapters.mapping.write import native_text
+from adapters.mapping.base.paths import Tree, find, get_first
+from adapters.mapping.rules.rules import FieldRule, MappingFile
+from adapters.mapping.writer.write import native_text
 from canonical.amounts import total
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.release.parties import find_stated_custodian

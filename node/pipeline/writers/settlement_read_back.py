@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree, get_first, parse_path
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.settlement_parties import PARTY_READERS, Sides, StatedParty
-from adapters.mapping.stated_conditions import ConditionReader
+from adapters.mapping.base.paths import Tree, get_first, parse_path
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.standards.settlement_parties import PARTY_READERS, Sides, StatedParty
+from adapters.mapping.standards.stated_conditions import ConditionReader
 from canonical.chain import ChainParty
 from canonical.message import Role
 from canonical.settlement.annotations import AnnotationKind

@@ -9,7 +9,7 @@ from functools import cache
 from typing import Any, Final
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Getter, compile_all_getter, compile_getter, parse_path
+from adapters.mapping.base.paths import Getter, compile_all_getter, compile_getter, parse_path
 
 Reading = dict[str, Any]
 """A message's field values, by the names that an alarm uses; None for an omitted field."""

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final, Literal, NamedTuple
 
-from adapters.mapping.capacities import name_capacities
+from adapters.mapping.standards.capacities import name_capacities
 from canonical.agreed.record import AgreedFund, AgreedTrade
 from canonical.contracts.facade import account_key
 from canonical.identifiers import Party

@@ -6,7 +6,7 @@ The stored raw bytes are parsed again with the client's current format and mappi
 from collections.abc import Sequence
 
 from adapters.errors import YakujoError
-from adapters.mapping.objections import list_ignored_problems
+from adapters.mapping.reader.objections import list_ignored_problems
 from node.core.store.statements import declare
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client

@@ -6,7 +6,7 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import NamedTuple
 
-from adapters.mapping.short_references import CHARACTERS, fits_swift, make_alias
+from adapters.mapping.converters.short_references import CHARACTERS, fits_swift, make_alias
 from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.identifiers import short_form

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from adapters.clock import monotonic
-from adapters.mapping.short_references import parse_alias
+from adapters.mapping.converters.short_references import parse_alias
 from canonical.amounts import plain
 from canonical.identifiers import INVISIBLE
 from canonical.message import Role, whole_reference

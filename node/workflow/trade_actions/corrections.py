@@ -13,7 +13,7 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from adapters.mapping.human_input import is_dash, normalize_number
+from adapters.mapping.converters.human_input import is_dash, normalize_number
 from canonical.amounts import Charge, Fee, FeeKind, Money, Price, Quantity, Rate, difference, plain, total
 from canonical.contracts.facade import account_key, figures_of
 from canonical.fund_amounts import FEES, FUND_AMOUNTS, NetSign

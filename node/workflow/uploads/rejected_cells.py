@@ -18,7 +18,7 @@ from adapters.corrected_cells import (
     name_table_cell,
 )
 from adapters.format import NativeMessage
-from adapters.mapping.multipart import read_parts
+from adapters.mapping.reader.multipart import read_parts
 from canonical.message import CLASSES
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.client import Client

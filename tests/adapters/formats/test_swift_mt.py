@@ -14,7 +14,7 @@ from scenes.messages.swift_mt_checker import faults
 
 from adapters.format import Fields, NativeMessage
 from adapters.formats.swift_mt.format import MESSAGES_MAX, SwiftMtFormat
-from adapters.mapping.paths import get_first, parse_path
+from adapters.mapping.base.paths import get_first, parse_path
 from canonical.problems import Problem, Rule
 
 GOLDEN = Path(__file__).parents[2] / "golden" / "swift_mt"

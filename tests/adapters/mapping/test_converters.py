@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
-from adapters.mapping.paths import find, get_first, parse_path, put
+from adapters.mapping.base.paths import find, get_first, parse_path, put
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 
 NAMES = st.text("abc54", min_size=1, max_size=3)
 STEPS = st.one_of(

@@ -11,9 +11,9 @@ from adapters.formats.fix.dictionary import get_installed_path
 from adapters.formats.iso20022.tree import TREES, ElementGroup, get_group, load_tree
 from adapters.formats.swift_mt.layout import MtSequence, load_layout
 from adapters.formats.swift_mt.messages import MESSAGES
-from adapters.mapping.field_classes import field_classes
-from adapters.mapping.field_readers import list_field_readers
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.field_classes import field_classes
+from adapters.mapping.guards.field_readers import list_field_readers
+from adapters.mapping.rules.rules import MappingFile
 
 FIX_DICTIONARIES = ("FIX.4.2", "FIX.4.4", "FIX.5.0SP2", "FIXT.1.1")
 INSTRUCTIONS = ("530", "541", "543")  # a node only writes them

@@ -6,7 +6,7 @@ from scenes.messages.mapping_scene import GIVEN, codec, fix_bytes, mapping
 from adapters.format import NativeMessage
 from adapters.formats.fix.scan import GROUP_ENTRIES_MAX
 from adapters.mapping.mapping import MappingResult, read_native
-from adapters.mapping.objections import list_ignored_problems
+from adapters.mapping.reader.objections import list_ignored_problems
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Rule
 
 SECURITY = "55=7203|48=JP3633400001|22=4"

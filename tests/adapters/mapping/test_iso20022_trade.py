@@ -8,8 +8,8 @@ from scenes.messages.mapping_scene import codec, given_for, mapping, read_with_m
 
 from adapters.clock import current_time
 from adapters.mapping.mapping import read_native
-from adapters.mapping.objections import list_ignored_problems
-from adapters.mapping.write import write_native
+from adapters.mapping.reader.objections import list_ignored_problems
+from adapters.mapping.writer.write import write_native
 
 BOOK = "<BookVal><Amt Ccy='JPY'>7</Amt></BookVal>"
 

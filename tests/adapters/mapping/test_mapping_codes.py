@@ -15,9 +15,9 @@ from adapters.formats.fix.dictionary import DictionaryLevel as FixLevel
 from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.iso20022.facets import SimpleType
 from adapters.formats.iso20022.tree import ElementGroup, load_tree, resolve_version
+from adapters.mapping.base.paths import ABSENT, PRESENT, parse_path
 from adapters.mapping.file import MappingFile
-from adapters.mapping.paths import ABSENT, PRESENT, parse_path
-from adapters.mapping.rules import PARENT, RuleLevel
+from adapters.mapping.rules.rules import PARENT, RuleLevel
 
 Names = tuple[str, ...]
 Coded = tuple[Names, str]  # a native place without what chooses its entries, and a code that stands there

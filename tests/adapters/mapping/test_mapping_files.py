@@ -16,11 +16,11 @@ from scenes.messages.mapping_scene import (
 
 from adapters.formats.delimited.format import DelimitedFormat
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.mapping.converters import CONVERTERS
-from adapters.mapping.diagnostics import MODELS
+from adapters.mapping.converters.converters import CONVERTERS
 from adapters.mapping.file import MappingError, load_mapping
 from adapters.mapping.mapping import SENDER, read_native
-from adapters.mapping.rules import FieldRule, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.rules.diagnostics import MODELS
+from adapters.mapping.rules.rules import FieldRule, GroupRule, MappingFile, RuleLevel
 from canonical.encoding import canonical_bytes
 from canonical.message import Kind
 from scripts.manual_sections import read_section

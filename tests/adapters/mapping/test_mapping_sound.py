@@ -8,8 +8,8 @@ import pytest
 from scenes.messages.mapping_scene import GIVEN, MAPPINGS, codec, mapping, native_bytes
 
 from adapters.format import NativeMessage
-from adapters.mapping.multipart import read_parts
-from adapters.mapping.read import LINE
+from adapters.mapping.reader.multipart import read_parts
+from adapters.mapping.reader.read import LINE
 from canonical.message import CLASSES
 
 SAMPLES = MAPPINGS.parent / "tests" / "golden" / "mapping" / "read"

@@ -7,7 +7,7 @@ import pytest
 from scenes.messages.mapping_scene import GIVEN, SAMPLES, codec, mapping, read_with_mapping, sample
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import get_first, parse_path
+from adapters.mapping.base.paths import get_first, parse_path
 from adapters.mapping.reconstruct import reconstruct_native
 from canonical.as_stated import AsStated
 from canonical.identifiers import Instrument, Link, LinkKind

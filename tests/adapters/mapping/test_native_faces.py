@@ -6,9 +6,9 @@ from pathlib import Path
 
 from scenes.messages.mapping_scene import FILES, mapping
 
+from adapters.mapping.base.paths import parse_path
 from adapters.mapping.file import MappingFile
-from adapters.mapping.paths import parse_path
-from adapters.mapping.rules import RuleLevel
+from adapters.mapping.rules.rules import RuleLevel
 from canonical.answer import AnswerStatus, Finality
 from canonical.message import CLASSES, Kind
 

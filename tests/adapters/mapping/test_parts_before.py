@@ -4,7 +4,7 @@ from decimal import Decimal
 
 import pytest
 
-from adapters.mapping.replaced_allocations import match_replaced_allocations
+from adapters.mapping.reader.replaced_allocations import match_replaced_allocations
 from canonical.amounts import Price
 from canonical.identifiers import FundAccount
 from canonical.trade import Allocation

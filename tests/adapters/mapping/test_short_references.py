@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from adapters.mapping.short_references import (
+from adapters.mapping.converters.short_references import (
     expand_alias,
     fits_swift,
     is_alias_of,

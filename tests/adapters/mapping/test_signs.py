@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from scenes.messages.drafted_mappings import SIGNED, SIGNED_WITHOUT_SIDE, draft, read
 
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 
 
 def read_sample(folder: Path, sample: str, *answers: str) -> list[dict]:

@@ -11,9 +11,9 @@ from scenes.messages.mapping_scene import TESTS, codec, mapping, read_with_mappi
 from scenes.messages.swift_mt_checker import faults
 
 from adapters.formats.swift_mt.settings import SwiftMtSettings
+from adapters.mapping.converters.short_references import make_alias
 from adapters.mapping.losses import find_losses
 from adapters.mapping.mapping import write_native
-from adapters.mapping.short_references import make_alias
 from canonical.answer import Answer
 from canonical.base import Canonical
 from canonical.message import MESSAGE

@@ -6,7 +6,7 @@ import pytest
 from scenes.messages.answer_samples import BESIDE, answer
 from scenes.messages.mapping_scene import codec, mapping, written_bytes
 
-from adapters.mapping.write import write_native
+from adapters.mapping.writer.write import write_native
 from canonical.answer import Answer, AnswerStatus
 
 UTIS = (

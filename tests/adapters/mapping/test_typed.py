@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
+from adapters.mapping.converters.converter import ConversionError, RuleOptions
+from adapters.mapping.converters.converters import CONVERTERS
 
 YEN = RuleOptions(currency="JPY")
 

@@ -13,7 +13,7 @@ from scenes.releases.released_drafts import (
     trade,
 )
 
-from adapters.mapping import cancel_signals
+from adapters.mapping.guards import cancel_signals
 from node.onboarding.mapping_tools.selection import select_mapping
 from node.onboarding.mapping_tools.trial import try_mappings
 

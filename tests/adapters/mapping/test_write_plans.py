@@ -2,8 +2,8 @@
 
 from itertools import permutations, product
 
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.write import VARIANTS_MAX, write_tree
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.writer.write import VARIANTS_MAX, write_tree
 
 
 def build_mapping(*fields: dict[str, object]) -> MappingFile:

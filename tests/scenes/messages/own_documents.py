@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from node.consortium.setup.settings import load_settings
 from node.onboarding.mapping_tools.draft_options import DraftOptions
 from node.onboarding.new_client.sample_source import detect_source

@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import Any
 
 from adapters.format import NativeMessage
-from adapters.mapping.paths import parse_path, replace_text
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.paths import parse_path, replace_text
+from adapters.mapping.rules.rules import MappingFile
 from canonical.journal.stances import RESPONSES, Stance
 from canonical.message import Message
 from canonical.trade import Allocation, FundFigures

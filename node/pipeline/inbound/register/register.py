@@ -11,7 +11,7 @@ from typing import Final
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult
-from adapters.mapping.multipart import read_parts
+from adapters.mapping.reader.multipart import read_parts
 from adapters.messages import CodedText
 from canonical.journal.stances import RESPONSES, Stance, StanceKind
 from canonical.problems import Rule

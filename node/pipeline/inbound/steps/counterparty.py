@@ -10,9 +10,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from adapters.format import NativeMessage
+from adapters.mapping.base.paths import parse_path, replace_text
 from adapters.mapping.file import MappingFile
 from adapters.mapping.mapping import MEANT
-from adapters.mapping.paths import parse_path, replace_text
 from canonical.contracts.facade import Half, relationship
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import Affirmation, Cancellation, Confirmation, Kind, Message, Role, whole_reference

@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import Final
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.execution_reports import CITED_FIELD, TRADE_DATE_FIELD, ReportKind, Shares
+from adapters.mapping.standards.execution_reports import CITED_FIELD, TRADE_DATE_FIELD, ReportKind, Shares
 from adapters.messages import CodedText
 from canonical.contracts.facade import format_block, is_rounding
 from canonical.identifiers import Link, LinkKind

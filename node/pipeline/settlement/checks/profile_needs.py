@@ -10,7 +10,7 @@ safekeeping account of a firm that is its own agent.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.message import Role
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.instruction import SettlementInstruction

@@ -11,9 +11,9 @@ from decimal import Decimal
 from functools import lru_cache
 
 from adapters.format import NativeMessage
-from adapters.mapping.multipart import own_reference
-from adapters.mapping.paths import get_first, parse_path
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.base.paths import get_first, parse_path
+from adapters.mapping.reader.multipart import own_reference
+from adapters.mapping.rules.rules import MappingFile
 from canonical.result import Result
 from canonical.settlement.quantity_type import KindEvidence, KindStatement
 from canonical.submission import Submission

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 
 ANY_VALUE_IS_NEW: Final = "…"
 """In `constants`: the sample's value is too long to keep, or is not known."""

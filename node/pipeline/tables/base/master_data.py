@@ -10,9 +10,9 @@ from functools import cached_property
 from typing import Final
 
 from adapters.formats.delimited.column_names import normalize_name
-from adapters.mapping.human_input import restore_code
-from adapters.mapping.paths import Tree
-from adapters.mapping.security_codes import detect_scheme
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.human_input import restore_code
+from adapters.mapping.converters.security_codes import detect_scheme
 from canonical.calendar import Calendar, calendar_named
 from canonical.identifiers import FundAccount, is_japan_code
 from canonical.market import market_for

@@ -23,7 +23,7 @@ from adapters.formats.delimited.column_names import (
 from adapters.formats.delimited.hints import is_ordinary_status
 from adapters.formats.delimited.recogniser import measure_share
 from adapters.layout import SampleColumn
-from adapters.mapping.security_codes import detect_scheme
+from adapters.mapping.converters.security_codes import detect_scheme
 from node.consortium.securities.descriptions import read_product
 from node.consortium.securities.markets import list_countries, split_vendor_code
 from node.pipeline.tables.columns.column_guess import (

@@ -36,9 +36,9 @@ from adapters.formats.delimited.recogniser import (
     recognise_columns,
 )
 from adapters.layout import SampleColumn
-from adapters.mapping.currency import MINOR_PRICE_UNITS
-from adapters.mapping.human_input import is_dash, is_ditto, normalize_number, parse_typed_date
-from adapters.mapping.market_names import find_mic
+from adapters.mapping.base.currency import MINOR_PRICE_UNITS
+from adapters.mapping.converters.human_input import is_dash, is_ditto, normalize_number, parse_typed_date
+from adapters.mapping.converters.market_names import find_mic
 from canonical.currencies import MINOR_UNITS
 from node.consortium.securities.descriptions import read_product
 

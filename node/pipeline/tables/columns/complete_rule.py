@@ -6,7 +6,7 @@ raise the usual question. The reader only ever gets a complete rule.
 
 from collections.abc import Iterator, Sequence
 
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from node.pipeline.tables.base.contract import ANY_VALUE_IS_NEW, ASK_FOR_FIELD, RowKey
 from node.pipeline.tables.columns.action_codes import is_plain_action
 from node.pipeline.tables.columns.amounts import is_vague_tax

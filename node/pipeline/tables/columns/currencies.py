@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 from adapters.formats.delimited.cell_values import is_blank, read_number
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.hints import DOLLAR, PENCE, SEVERAL, find_format_hints, find_hints
-from adapters.mapping.currency import MINOR_PRICE_UNITS
+from adapters.mapping.base.currency import MINOR_PRICE_UNITS
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import shortened
 from canonical.security import SecurityKind

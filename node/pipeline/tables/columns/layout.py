@@ -31,7 +31,7 @@ from adapters.formats.delimited.hints import (
 )
 from adapters.formats.delimited.leftovers import find_header_leftover
 from adapters.formats.delimited.table import Table, TableColumn, column_letter
-from adapters.mapping.human_input import is_ditto
+from adapters.mapping.converters.human_input import is_ditto
 from canonical.message import Role
 from canonical.problems import shortened
 from node.pipeline.tables.base.contract import RowKey, TableContract

@@ -48,7 +48,7 @@ from adapters.formats.delimited.hints import find_hints, is_ordinary_status
 from adapters.formats.delimited.recogniser import NAMED, SUGGESTIVE
 from adapters.formats.delimited.table import TableColumn
 from adapters.layout import SampleColumn
-from adapters.mapping.order_formats import is_order_format_column
+from adapters.mapping.standards.order_formats import is_order_format_column
 from canonical.message import Role
 from node.pipeline.tables.base.master_data import MasterDataLookup
 from node.pipeline.tables.columns.action_codes import is_action_word, read_action_word

@@ -7,8 +7,8 @@ from typing import Any, Final, Self
 from adapters.catalog import LAYOUTS
 from adapters.charsets import UTF_8
 from adapters.document_tree import BYTES_MAX, RECORD, DocumentError, Element
-from adapters.mapping.rules import MappingFile
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.rules import MappingFile
+from adapters.mapping.rules.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.problems import Rule
 from node.pipeline.tables.columns.complete_rule import complete_rule

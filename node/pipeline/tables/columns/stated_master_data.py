@@ -11,7 +11,7 @@ from typing_extensions import override
 from adapters.formats.delimited.cell_values import is_blank
 from adapters.formats.delimited.table import Table
 from adapters.layout import SampleColumn
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import FundAccount, is_japan_code, short_form
 from canonical.message import Role

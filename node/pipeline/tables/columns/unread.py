@@ -22,9 +22,9 @@ from adapters.formats.delimited.hints import (
     find_status_word,
     is_ordinary_status,
 )
-from adapters.mapping.human_input import normalize_code, parse_market_code
-from adapters.mapping.market_names import find_mic
-from adapters.mapping.order_formats import parse_order_format
+from adapters.mapping.converters.human_input import normalize_code, parse_market_code
+from adapters.mapping.converters.market_names import find_mic
+from adapters.mapping.standards.order_formats import parse_order_format
 from adapters.status_words import OWN_STATUS
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened

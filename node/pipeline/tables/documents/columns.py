@@ -14,7 +14,7 @@ from adapters.formats.delimited.cell_values import POINT, read_number
 from adapters.formats.delimited.column_names import find_meaning, split_words
 from adapters.formats.delimited.grid_cells import EMPTY, GridCell, GridRow
 from adapters.formats.delimited.table import RowKind, Table
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from adapters.messages import CodedText
 from canonical.problems import Rule, shortened
 from node.pipeline.tables.columns.meanings import (

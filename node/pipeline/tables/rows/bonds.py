@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from adapters.formats.delimited.cell_values import read_thirty_seconds
 from adapters.formats.delimited.grid import GridRow
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.settlement.instruction import QuantityType
 from canonical.settlement.quantity_type import FACE_PRICE_MAX, KindStatement
 from node.consortium.securities.descriptions import read_product

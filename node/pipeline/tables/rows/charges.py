@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.amounts import FeeKind, total
 from canonical.calculation.arithmetic import EXACT, gross_of, rounded
 from canonical.currencies import MINOR_UNITS

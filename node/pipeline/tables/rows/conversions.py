@@ -1,7 +1,7 @@
 """Reads a row's settlement in another currency: that currency, the amount in it, and the exchange rate."""
 
-from adapters.mapping.paths import Tree
-from adapters.mapping.second_currency import AMOUNT, complete_settlement_amounts
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.reader.second_currency import AMOUNT, complete_settlement_amounts
 from node.pipeline.tables.base.findings import Finding
 from node.pipeline.tables.columns.column_guess import CURRENCY
 from node.pipeline.tables.columns.layout import Layout

@@ -9,9 +9,9 @@ from typing import Any, Final, cast
 
 from pydantic import ValidationError
 
-from adapters.mapping.canonical_errors import validate_document
-from adapters.mapping.free_text import sanitize_remark
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.converters.free_text import sanitize_remark
+from adapters.mapping.reader.canonical_errors import validate_document
 from canonical.amounts import total
 from canonical.identifiers import LinkKind
 from canonical.message import CLASSES, Confirmation, InvestorCalculation, Kind, Message, Role

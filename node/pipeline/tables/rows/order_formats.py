@@ -6,8 +6,8 @@ A format in only the first of a trade's rows is rejected, because it may be the 
 from collections.abc import Iterator, Sequence
 
 from adapters.formats.delimited.cell_values import is_blank
-from adapters.mapping.order_formats import WORD, is_order_format_column, parse_order_format
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
+from adapters.mapping.standards.order_formats import WORD, is_order_format_column, parse_order_format
 from node.pipeline.tables.base.findings import Finding
 from node.pipeline.tables.base.questions import Question, options_of
 from node.pipeline.tables.columns.layout import Layout

@@ -19,7 +19,7 @@ from adapters.formats.delimited.column_names import LONDON_CODES, is_named
 from adapters.formats.delimited.grid import GridCell, GridRow
 from adapters.formats.delimited.hints import find_cancel_word, find_format_hints, is_ordinary_status
 from adapters.layout import SampleColumn
-from adapters.mapping.paths import Tree
+from adapters.mapping.base.paths import Tree
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Role
 from canonical.problems import shortened

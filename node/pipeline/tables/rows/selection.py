@@ -10,7 +10,7 @@ from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.row_labels import is_average
 from adapters.formats.delimited.table import TOTAL_FILLED_MAX, RowKind, has_total_label, texts_of
 from adapters.layout import SampleColumn
-from adapters.mapping.human_input import is_ditto
+from adapters.mapping.converters.human_input import is_ditto
 from canonical.problems import shortened
 from node.pipeline.tables.base.findings import Finding
 from node.pipeline.tables.base.questions import Question, Scope, options_of

@@ -14,7 +14,7 @@ from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.hints import find_cancel_word
 from adapters.formats.delimited.non_trade_rows import parse_row_count
 from adapters.formats.delimited.table import RowKind, Table, texts_of
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from node.pipeline.tables.columns.column_guess import EARLIER
 from node.pipeline.tables.columns.layout import list_headings
 from node.pipeline.tables.columns.meanings import ALLOCATION_ID, FIELDS, QUANTITY, REFERENCE

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from adapters.format import Fields, NativeMessage
-from adapters.mapping.rules import FieldRule, MappingFile, RuleLevel
+from adapters.mapping.rules.rules import FieldRule, MappingFile, RuleLevel
 from canonical.diagnosis.written import grouped
 from canonical.fund_amounts import FUND_AMOUNTS, SINGLE_AMOUNTS
 from canonical.message import Confirmation, InvestorCalculation

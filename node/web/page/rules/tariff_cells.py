@@ -21,7 +21,7 @@ from adapters.formats.delimited.cell_errors import is_error
 from adapters.formats.delimited.cells import normalize_cell
 from adapters.formats.delimited.dialect import plain_name
 from adapters.formats.delimited.hints import DOLLARS, find_hints
-from adapters.mapping.human_input import is_dash, is_ditto, normalize_number
+from adapters.mapping.converters.human_input import is_dash, is_ditto, normalize_number
 from adapters.messages import LANGUAGES, TEXTS, CodedText
 from canonical.amounts import plain
 from canonical.currencies import MINOR_UNITS

@@ -24,7 +24,7 @@ from adapters.formats.delimited.hints import read_format
 from adapters.formats.delimited.rows import WHOLE_FILE, FileRejectedError
 from adapters.formats.delimited.table import column_letter, texts_of
 from adapters.links.http.call import HttpResponse, http_error
-from adapters.mapping.human_input import is_dash
+from adapters.mapping.converters.human_input import is_dash
 from adapters.messages import LANGUAGES, TEXTS, CodedText
 from canonical.problems import Problem, Rule, shortened
 from canonical.rules.charges import Tariff

@@ -7,7 +7,7 @@ import pytest
 from scenes.messages.table_links import MANAGER, Link, add, table
 from scenes.nodes.running_node import as_data
 
-from adapters.mapping.table_rule import TableRule
+from adapters.mapping.rules.table_rule import TableRule
 from node.consortium.setup.settings import load_settings
 from node.onboarding.new_client.old_mappings import migrate_tables
 from node.operations.enrolment.planned_node import PlannedNode

@@ -9,7 +9,7 @@ from decimal import Decimal
 
 import pytest
 
-from adapters.mapping.execution_reports import read_report
+from adapters.mapping.standards.execution_reports import read_report
 from canonical.journal.entry import Line
 from canonical.trade import Side
 from node.pipeline.executions.controls import find_misfit

@@ -502,7 +502,7 @@ async def test_check_names_a_client_whose_mapping_skips_a_value(tmp_path: Path, 
     trade |= {"tradeDate": "2026-11-20", "settlementDate": "2026-11-25", "quantity": 1, "price": 1000}
     trade |= {"split": [{"fund": FIRST, "quantity": 1}], "status": "C"}
     async with open_desks(tmp_path) as desks:
-        with patch("adapters.mapping.unread_content.list_material_names", return_value=()):
+        with patch("adapters.mapping.guards.unread_content.list_material_names", return_value=()):
             await desks.send(INVESTOR, "CSV", json.dumps({"trades": [trade]}).encode())
         node = desks.node
         report = try_recent_work(node.settings, node.network, lambda: KeyRing(keys_of(node.sp)))

@@ -21,7 +21,7 @@ from scenes.nodes.scene import Scene, in_folder, running
 from scenes.page.break_views import day_of
 from scenes.stores.store_reader import open_reader
 
-from adapters.mapping.short_references import make_alias
+from adapters.mapping.converters.short_references import make_alias
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.inspection.trades import find_trade_ids

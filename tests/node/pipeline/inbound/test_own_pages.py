@@ -8,7 +8,7 @@ import pytest
 from scenes.manual.json_xml_pages import PAGES, played, same
 
 from adapters.catalog import FORMATS
-from adapters.mapping.paths import get_first, parse_path
+from adapters.mapping.base.paths import get_first, parse_path
 
 MANUAL = (Path(__file__).parents[4] / "docs/integrators/mappings.md").read_text(encoding="utf-8")
 TEXTS = {page.stem: MANUAL.split(f"### {page.stem.upper()}\n")[1].split("\n##")[0] for page in PAGES}

@@ -13,7 +13,7 @@ from scenes.nodes.network_setup import client
 from scenes.nodes.scene import Scene, in_folder, running, until
 
 from adapters.format import NativeMessage
-from adapters.mapping.parts_rule import PartsRule
+from adapters.mapping.rules.parts_rule import PartsRule
 from canonical.submission import SUBMISSION
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE

@@ -12,7 +12,7 @@ from scenes.nodes.network_setup import client, network
 from scenes.settlement.custodians import custodian_of
 from stated_messages import fix, iso, mt
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from canonical.amounts import Fee, FeeKind
 from canonical.chain_comparison import compare_chains, flatten_side
 from canonical.conditions import Conditions, compare_conditions, merge_conditions, overlay_conditions

@@ -22,7 +22,7 @@ from scenes.settlement.custodians import custodian_of, custodian_settings
 from scenes.settlement.instructed_custodians import list_sent_to, settled, status
 from scenes.trading.trades import message
 
-from adapters.mapping.rules import MappingFile
+from adapters.mapping.rules.rules import MappingFile
 from adapters.messages import TEXTS
 from canonical.conditions import CarriedField, Conditions, get_carried, overlay_conditions
 from canonical.encoding import canonical_bytes, from_canonical_bytes

@@ -9,10 +9,10 @@ import pytest
 from scenes.messages.mapping_scene import SENDER, codec, fix_bytes, given_for, mapping, sample
 from scenes.nodes.network_setup import BROKER, INVESTOR, SERVED, founded
 
+from adapters.mapping.converters.security_codes import OWN_CODE
 from adapters.mapping.mapping import read_native
 from adapters.mapping.reconstruct import reconstruct_native
-from adapters.mapping.security_codes import OWN_CODE
-from adapters.mapping.write import write_native
+from adapters.mapping.writer.write import write_native
 from canonical.charges import list_charges
 from canonical.identifiers import Instrument, Link, LinkKind, Party
 from canonical.message import Confirmation

@@ -8,7 +8,7 @@ from scenes.nodes.memory_ledger import MemoryLedger
 from scenes.nodes.scene import in_folder, running
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.field_classes import field_classes
+from adapters.mapping.base.field_classes import field_classes
 from adapters.messages import CodedText
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.rejection_log import load_problems

@@ -12,7 +12,7 @@ from listed import LONG, viewed
 from scenes.nodes.network_setup import BROKER, INVESTOR, RIVAL
 from scenes.stores.trade_days import TradeDays, calculated, noticed
 
-from adapters.mapping.short_references import make_alias
+from adapters.mapping.converters.short_references import make_alias
 from canonical.result import TradeStatus
 from node.cli.why import explain_unknown_reference
 from node.core.store.connections import connect
