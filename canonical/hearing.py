@@ -12,12 +12,12 @@ from typing import NamedTuple
 
 from canonical.base import Canonical
 from canonical.capacities import narrow_to_fund
+from canonical.contracts.matching.engine.fund_records import read_after
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.contracts.matching.v1.messages import message_of
 from canonical.contracts.matching.v1.records import Half, Values, relationship
 from canonical.contracts.matching.v4.records import MONEY, Heard, OfAccount, unheard
 from canonical.contracts.matching.v5.figures import AMOUNT
-from canonical.contracts.matching.v6.fund_records import read_after
 from canonical.contracts.state import Decision, View
 from canonical.message import (
     AllocationInstruction,

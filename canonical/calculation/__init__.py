@@ -14,6 +14,6 @@ This question has one mechanism. Extend it, and add no second one.
 
 Which tariff applies?
     `arithmetic.select_tariff` chooses it for each part, with the order format
-    (canonical.contracts.matching.v6.order_formats) of either party. canonical.release.recalculation applies
-    other rules to an agreed trade.
+    (canonical.contracts.matching.engine.order_formats) of either party. canonical.release.recalculation
+    applies other rules to an agreed trade.
 """

@@ -3,8 +3,8 @@
     apply(view, entry, rules, contract) -> Decision
 
 `view` looks up state records by key, `rules` returns the rules of a trade date, and `Decision.changes` holds
-the new records: None deletes one. A version's decisions never change once it is released. Versions 1 to 6
-each have their own code; later ones share that of version 6, and differ by its `features`.
+the new records: None deletes one. A version's decisions never change once it is released. Versions 1 to 5
+each have their own code; later ones share the `engine`, and differ by its `features`.
 
     halves_of(view, submission) -> the sides of trades that an accepted submission refers to
     forget(view, halves) -> changes
@@ -25,6 +25,15 @@ from typing import Protocol
 
 from canonical.base import Canonical
 from canonical.calendar import Calendar
+from canonical.contracts.matching.engine import (
+    erasure,
+    fund_records,
+    pending,
+    released_reports,
+    rematch,
+    reminders,
+    side,
+)
 from canonical.contracts.matching.large_sums import rejecting_large_sums
 from canonical.contracts.matching.v1 import cards, lines, lists, messages, open_list, records, reminding
 from canonical.contracts.matching.v1 import contract as matching_v1
@@ -38,15 +47,6 @@ from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
-from canonical.contracts.matching.v6 import (
-    erasure,
-    fund_records,
-    pending,
-    released_reports,
-    rematch,
-    reminders,
-    side,
-)
 from canonical.contracts.matching.v7 import contract as matching_v7
 from canonical.contracts.matching.v8 import contract as matching_v8
 from canonical.contracts.matching.v9 import contract as matching_v9

@@ -26,6 +26,26 @@ The code of versions 1 to 5 never changes, so it keeps these words:
 - `contract`: a matching version.
 """
 
+from canonical.contracts.matching.engine.admission import COUNTERPARTY, ResponseMessage, is_acceptance
+from canonical.contracts.matching.engine.erasure import update_price_index
+from canonical.contracts.matching.engine.executions import is_rounding
+from canonical.contracts.matching.engine.features import Feature, has_feature
+from canonical.contracts.matching.engine.figures import format_block, without_internals
+from canonical.contracts.matching.engine.fund_records import (
+    HEAD_STATEMENTS,
+    WholeView,
+    may_be_part,
+    read_after,
+    read_head,
+    read_whole,
+)
+from canonical.contracts.matching.engine.links import contradict
+from canonical.contracts.matching.engine.part_comparison import clear_part_caches
+from canonical.contracts.matching.engine.released_reports import list_released
+from canonical.contracts.matching.engine.rematch import find_due_rematch
+from canonical.contracts.matching.engine.side import History
+from canonical.contracts.matching.engine.statement import CONSENT_KINDS
+from canonical.contracts.matching.engine.storage import LISTED_MAX, history_key
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner, list_references
 from canonical.contracts.matching.pending_drafts import Draft, is_sent_singly, read_drafts, read_next_request
 from canonical.contracts.matching.rebooking import find_cancelled_funds
@@ -78,26 +98,6 @@ from canonical.contracts.matching.v5.book import SecuritiesBook
 from canonical.contracts.matching.v5.calculating import calculate_sides
 from canonical.contracts.matching.v5.figures import figures_of, stated_in
 from canonical.contracts.matching.v5.sides import read_sides
-from canonical.contracts.matching.v6.admission import COUNTERPARTY, ResponseMessage, is_acceptance
-from canonical.contracts.matching.v6.erasure import update_price_index
-from canonical.contracts.matching.v6.executions import is_rounding
-from canonical.contracts.matching.v6.features import Feature, has_feature
-from canonical.contracts.matching.v6.figures import format_block, without_internals
-from canonical.contracts.matching.v6.fund_records import (
-    HEAD_STATEMENTS,
-    WholeView,
-    may_be_part,
-    read_after,
-    read_head,
-    read_whole,
-)
-from canonical.contracts.matching.v6.links import contradict
-from canonical.contracts.matching.v6.part_comparison import clear_part_caches
-from canonical.contracts.matching.v6.released_reports import list_released
-from canonical.contracts.matching.v6.rematch import find_due_rematch
-from canonical.contracts.matching.v6.side import History
-from canonical.contracts.matching.v6.statement import CONSENT_KINDS
-from canonical.contracts.matching.v6.storage import LISTED_MAX, history_key
 
 __all__ = [
     "CONSENT_KINDS",

@@ -9,7 +9,7 @@ from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.contracts import NEWEST
 from canonical.contracts.facade import change_key
-from canonical.contracts.matching.v6.storage import iter_open
+from canonical.contracts.matching.engine.storage import iter_open
 from canonical.contracts.state import Working
 from canonical.rules import Rules
 

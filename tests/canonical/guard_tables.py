@@ -42,25 +42,25 @@ import pytest
 from scenes.trading.trades import BROKER, INVESTOR, MORNING, Replica, message, submission
 
 from canonical.contracts import NEWEST
-from canonical.contracts.matching.v6.admission import (
+from canonical.contracts.matching.engine.admission import (
     COUNTERPARTY,
     AdmittedMessage,
     RejectedError,
     build_source,
 )
-from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.context import Context
-from canonical.contracts.matching.v6.draft import store_drafts
-from canonical.contracts.matching.v6.earlier.drafts import LikenessHandler
-from canonical.contracts.matching.v6.effects import Effects
-from canonical.contracts.matching.v6.lifecycle import Phase
-from canonical.contracts.matching.v6.pending import Request, list_requests
-from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.single_funds import update_waiting
-from canonical.contracts.matching.v6.statement import Statement, read_statement
-from canonical.contracts.matching.v6.storage import Change, Response
-from canonical.contracts.matching.v6.trade import Trade, read_trade
-from canonical.contracts.matching.v6.unnamed_blocks import update_unnamed
+from canonical.contracts.matching.engine.book import Book
+from canonical.contracts.matching.engine.context import Context
+from canonical.contracts.matching.engine.draft import store_drafts
+from canonical.contracts.matching.engine.earlier.drafts import LikenessHandler
+from canonical.contracts.matching.engine.effects import Effects
+from canonical.contracts.matching.engine.lifecycle import Phase
+from canonical.contracts.matching.engine.pending import Request, list_requests
+from canonical.contracts.matching.engine.side import TradeSide
+from canonical.contracts.matching.engine.single_funds import update_waiting
+from canonical.contracts.matching.engine.statement import Statement, read_statement
+from canonical.contracts.matching.engine.storage import Change, Response
+from canonical.contracts.matching.engine.trade import Trade, read_trade
+from canonical.contracts.matching.engine.unnamed_blocks import update_unnamed
 from canonical.contracts.state import Entry, Working
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Kind, Message, Role

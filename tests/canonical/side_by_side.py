@@ -18,10 +18,10 @@ from canonical.agreed.builder import build_agreed
 from canonical.agreed.record import AgreedTrade
 from canonical.agreed.revisions import is_locked
 from canonical.calendar import Calendar
-from canonical.contracts.matching.v6.calculation import reword
-from canonical.contracts.matching.v6.side import History
-from canonical.contracts.matching.v6.statement import Reason, list_funds
-from canonical.contracts.matching.v6.storage import StoredSide
+from canonical.contracts.matching.engine.calculation import reword
+from canonical.contracts.matching.engine.side import History
+from canonical.contracts.matching.engine.statement import Reason, list_funds
+from canonical.contracts.matching.engine.storage import StoredSide
 from canonical.contracts.state import Entry
 from canonical.message import Affirmation, Cancellation, Confirmation, ExecutionNotice, Kind, Message
 from canonical.result import AnyOutcome, Difference, Rejection, Result, TradeStatus

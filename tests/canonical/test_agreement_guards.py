@@ -3,7 +3,7 @@
 import pytest
 from guard_tables import WITHIN_FIVE, arrange, cases, play
 
-from canonical.contracts.matching.v6 import comparison, consent, executions, fields, trust_bank
+from canonical.contracts.matching.engine import comparison, consent, executions, fields, trust_bank
 from canonical.rules.tolerance import Tolerance
 
 

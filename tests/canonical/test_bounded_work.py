@@ -8,11 +8,11 @@ import pytest
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.base import Canonical
+from canonical.contracts.matching.engine import pairing as pairing_v6
 from canonical.contracts.matching.v1 import pairing
 from canonical.contracts.matching.v1.cards import Named
 from canonical.contracts.matching.v1.lists import NEAR_MAX
 from canonical.contracts.matching.v1.pairing import contradict
-from canonical.contracts.matching.v6 import pairing as pairing_v6
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.result import Result, Source, TradeStatus
 from canonical.submission import Submission

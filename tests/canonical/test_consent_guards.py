@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 from guard_tables import arrange, cases, name_sides, open_handler, play
 
-from canonical.contracts.matching.v6 import (
+from canonical.contracts.matching.engine import (
     acceptance,
     attribution,
     calculation,
@@ -16,8 +16,8 @@ from canonical.contracts.matching.v6 import (
     needless,
     parts,
 )
-from canonical.contracts.matching.v6.earlier import attribution as likeliest
-from canonical.contracts.matching.v6.earlier import draft_claims
+from canonical.contracts.matching.engine.earlier import attribution as likeliest
+from canonical.contracts.matching.engine.earlier import draft_claims
 from canonical.message import Role
 
 

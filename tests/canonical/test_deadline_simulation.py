@@ -10,11 +10,11 @@ from scenes.trading.trades import MORNING, Replica, submission
 from simulated_market import check_answers, hangs_together, market
 
 from canonical.contracts import NEWEST, REMINDING
+from canonical.contracts.matching.engine import reminders
 from canonical.contracts.matching.v1 import open_list
 from canonical.contracts.matching.v1.open_list import OpenBucket
 from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.matching.v4 import reminding
-from canonical.contracts.matching.v6 import reminders
 from canonical.encoding import canonical_bytes
 from canonical.message import Reminder
 from canonical.result import AnyOutcome, Result, TradeStatus

@@ -2,7 +2,7 @@
 
 from guard_tables import arrange, cases, decide, name_sides, open_handler, play
 
-from canonical.contracts.matching.v6 import (
+from canonical.contracts.matching.engine import (
     draft_gaps,
     implied_consent,
     pending,
@@ -10,8 +10,8 @@ from canonical.contracts.matching.v6 import (
     responses,
     twins,
 )
-from canonical.contracts.matching.v6.earlier import attribution as likeliest
-from canonical.contracts.matching.v6.earlier import draft_claims
+from canonical.contracts.matching.engine.earlier import attribution as likeliest
+from canonical.contracts.matching.engine.earlier import draft_claims
 from canonical.message import Role
 
 

@@ -2,10 +2,10 @@
 
 from guard_tables import arrange, cases, name_sides, play
 
-from canonical.contracts.matching.v6 import statement
-from canonical.contracts.matching.v6.earlier import crossing, suspension
-from canonical.contracts.matching.v6.earlier.single_funds import find_allocation, merge_by_funds
-from canonical.contracts.matching.v6.storage import group_links
+from canonical.contracts.matching.engine import statement
+from canonical.contracts.matching.engine.earlier import crossing, suspension
+from canonical.contracts.matching.engine.earlier.single_funds import find_allocation, merge_by_funds
+from canonical.contracts.matching.engine.storage import group_links
 
 
 @cases(

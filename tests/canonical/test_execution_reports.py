@@ -180,7 +180,9 @@ def test_matching7_calculates_only_with_the_exact_average_of_combined_orders():
 
 
 def test_the_release_check_holds_combined_orders_at_another_price(monkeypatch):
-    monkeypatch.setattr("canonical.contracts.matching.v6.trade.read_combined_block", lambda *given: given[-1])
+    monkeypatch.setattr(
+        "canonical.contracts.matching.engine.trade.read_combined_block", lambda *given: given[-1]
+    )
     desks = Desks(**CALCULATED)
     desks.held = {}
     desks.fill("a", 700, "10.1234")

@@ -2,7 +2,7 @@
 
 from guard_tables import arrange, cases, name_sides, play
 
-from canonical.contracts.matching.v6 import (
+from canonical.contracts.matching.engine import (
     affirmed,
     line_sets,
     line_singles,
@@ -11,9 +11,9 @@ from canonical.contracts.matching.v6 import (
     running_totals,
     statement,
 )
-from canonical.contracts.matching.v6.effects import Effects
-from canonical.contracts.matching.v6.line_sets import Allocation, Fit
-from canonical.contracts.matching.v6.storage import group_links
+from canonical.contracts.matching.engine.effects import Effects
+from canonical.contracts.matching.engine.line_sets import Allocation, Fit
+from canonical.contracts.matching.engine.storage import group_links
 from canonical.message import Role
 
 

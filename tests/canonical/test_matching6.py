@@ -20,7 +20,7 @@ from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.conditions import Conditions
 from canonical.contracts import NEWEST
-from canonical.contracts.matching.v6.lifecycle import TRANSITIONS
+from canonical.contracts.matching.engine.lifecycle import TRANSITIONS
 from canonical.difference_words import difference_text, explained
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.message import Message
@@ -398,7 +398,7 @@ def test_the_specification_has_the_transition_table():
 
 def test_one_module_imports_earlier_versions():
     earlier = tuple(f"canonical.contracts.matching.v{number}" for number in range(1, 6))
-    sources = (PACKAGE / "contracts" / "matching" / "v6").glob("*.py")
+    sources = (PACKAGE / "contracts" / "matching" / "engine").glob("*.py")
     assert [
         one.name
         for one in sources

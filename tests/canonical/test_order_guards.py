@@ -2,8 +2,8 @@
 
 from guard_tables import arrange, cases, name_sides, play
 
-from canonical.contracts.matching.v6 import order_shares, order_totals, orders, unnamed_blocks
-from canonical.contracts.matching.v6.earlier.orders import retire_booked_reports
+from canonical.contracts.matching.engine import order_shares, order_totals, orders, unnamed_blocks
+from canonical.contracts.matching.engine.earlier.orders import retire_booked_reports
 from canonical.identifiers import LinkKind
 from canonical.message import Role
 

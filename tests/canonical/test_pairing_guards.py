@@ -4,7 +4,7 @@ from itertools import permutations
 
 from guard_tables import arrange, cases, decide, name_sides
 
-from canonical.contracts.matching.v6 import (
+from canonical.contracts.matching.engine import (
     grouping,
     links,
     pairing,
@@ -13,8 +13,8 @@ from canonical.contracts.matching.v6 import (
     single_funds,
     statement,
 )
-from canonical.contracts.matching.v6.pairing import Rank
-from canonical.contracts.matching.v6.storage import group_links
+from canonical.contracts.matching.engine.pairing import Rank
+from canonical.contracts.matching.engine.storage import group_links
 
 
 @cases(

@@ -5,7 +5,7 @@ from decimal import Decimal
 import pytest
 from guard_tables import arrange, cases, play
 
-from canonical.contracts.matching.v6 import (
+from canonical.contracts.matching.engine import (
     comparison,
     consistency,
     features,

@@ -22,7 +22,7 @@ from scenes.trading.amended_trades import (
 from scenes.trading.trades import BROKER, INVESTOR, MORNING, Replica, message, submission
 
 from canonical.contracts.facade import find_due_rematch
-from canonical.contracts.matching.v6 import rematch
+from canonical.contracts.matching.engine import rematch
 from canonical.rules import Rules
 from canonical.rules.versions import RulesVersions
 

@@ -8,7 +8,7 @@ from scenes.trading.amended_trades import AUTOMATIC, Step, answer, cancel, figur
 from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.contracts import NEWEST
-from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.engine.book import Book
 from canonical.contracts.state import Working
 from canonical.result import Result
 from canonical.rules import Rules

@@ -55,7 +55,7 @@ def exchange(node: Daemon, folder: Path) -> None:
         ("canonical.difference_words:in_japanese", "56900", None, 1),
         ("node.pipeline.clients.client:Client.read", "'A-40'", "message", 0),
         ("node.pipeline.clients.client:Client.answer", "56900", "answer", 1),
-        ("canonical.contracts.matching.v6.comparison:diagnose", "56900", "matching", 0),
+        ("canonical.contracts.matching.engine.comparison:diagnose", "56900", "matching", 0),
     ],
     ids=["wording", "reading", "writing", "matching"],
 )

@@ -11,6 +11,7 @@ from itertools import chain, islice
 from typing import NamedTuple
 
 from canonical.amounts import plain
+from canonical.contracts.matching.engine.links import without_unowned
 from canonical.contracts.matching.v1.book import Book
 from canonical.contracts.matching.v1.cards import Card, Index, Named, Standing, card_in, half_of, named
 from canonical.contracts.matching.v1.open_list import Place, listed_after
@@ -26,7 +27,6 @@ from canonical.contracts.matching.v1.records import (
     relationship,
 )
 from canonical.contracts.matching.v1.shares import quantity_of, shares_of
-from canonical.contracts.matching.v6.links import without_unowned
 from canonical.contracts.state import Working
 from canonical.derived_references import is_own_reference
 from canonical.identifiers import Instrument, LinkKind, Reference

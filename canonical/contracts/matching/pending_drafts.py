@@ -6,20 +6,20 @@ It reads the state of any matching version, and belongs to none.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from canonical.contracts.matching.v1.records import Half
-from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.draft import (
+from canonical.contracts.matching.engine.book import Book
+from canonical.contracts.matching.engine.draft import (
     collect_cancelled,
     is_statement,
     only_cancels,
     select_current,
     select_draft,
 )
-from canonical.contracts.matching.v6.pending import Request, Requests, list_requests, list_withdrawn
-from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.single_funds import sends_singly
-from canonical.contracts.matching.v6.statement import collect_accounts
-from canonical.contracts.matching.v6.storage import Change, change_key, requests_key
+from canonical.contracts.matching.engine.pending import Request, Requests, list_requests, list_withdrawn
+from canonical.contracts.matching.engine.side import TradeSide
+from canonical.contracts.matching.engine.single_funds import sends_singly
+from canonical.contracts.matching.engine.statement import collect_accounts
+from canonical.contracts.matching.engine.storage import Change, change_key, requests_key
+from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.state import View, Working
 from canonical.message import Cancellation, Message, Role
 from canonical.result import DraftDifference

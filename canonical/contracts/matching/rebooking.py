@@ -6,12 +6,12 @@ It reads the state of any matching version, and belongs to none.
 from collections.abc import Iterator
 
 from canonical.agreed.record import AgreedTrade
-from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.pending import Request, list_requests
-from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.single_changes import find_fund
-from canonical.contracts.matching.v6.statement import collect_accounts
-from canonical.contracts.matching.v6.storage import Change, account_key, change_key
+from canonical.contracts.matching.engine.book import Book
+from canonical.contracts.matching.engine.pending import Request, list_requests
+from canonical.contracts.matching.engine.side import TradeSide
+from canonical.contracts.matching.engine.single_changes import find_fund
+from canonical.contracts.matching.engine.statement import collect_accounts
+from canonical.contracts.matching.engine.storage import Change, account_key, change_key
 from canonical.contracts.state import View, Working
 from canonical.message import Cancellation
 

@@ -19,6 +19,7 @@ _IMPORT = re.compile(
     r"^[ \t]*(?:from[ \t]+(?P<module>[\w.]+)[ \t]+)?import[ \t]+(?P<names>\([^)]*\)|[^\n]+)", re.MULTILINE
 )
 _COMMENT = re.compile(r"#.*")
+_FIRST_WITH_ENGINE = 6
 
 RELEASED = {
     "matching/1": "3ffa5422f8bca72f80bcc7af6f9c7b7c1bd686b626febde17999c1f7d278bb62",
@@ -66,6 +67,10 @@ def list_version_sources(names: Iterable[str], package: Path) -> list[Path]:
         if not own:
             raise ValueError(f"there is no matching version {name}")
         waiting += own
+        if (
+            int(version) >= _FIRST_WITH_ENGINE
+        ):  # its entry point does not import the erasure of destroyed days
+            waiting += (package / "contracts" / family / "engine").glob("*.py")
     found: set[Path] = set()
     named: set[str] = set()
     while waiting:

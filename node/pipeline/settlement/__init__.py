@@ -22,7 +22,7 @@ May a queued instruction still leave?
     `queued_instructions` repeats the plan and the checks. One that fails is withdrawn and planned anew.
 May a firm have instructed a late trade by hand?
     `late_releases` finds the cause, asks by a clearance, and reads the answer. New rules reach open trades by
-    a rematch (canonical.contracts.matching.v6.rematch).
+    a rematch (canonical.contracts.matching.engine.rematch).
 Was an instruction sent before a restore or takeover?
     `dispatch` puts each decision on the ledger, and `dispatch_reader` queues the message from there.
 Does a custodian's answer change anything?

@@ -23,7 +23,7 @@ from scenes.stores.shredded_days import shred
 from scenes.stores.store_reader import open_reader
 
 from canonical import difference_words
-from canonical.contracts.matching.v6 import comparison
+from canonical.contracts.matching.engine import comparison
 from node.core.base.requests import send_request
 from node.core.store import internal_errors
 from node.core.store.set_aside import list_failed

@@ -1,1 +1,1 @@
-"""matching/10: the code of matching/6, with the features that `v6/features.py` lists for this version."""
+"""matching/10: the engine, with the features that `engine/features.py` lists for this version."""

@@ -1,6 +1,6 @@
 """The entry point of matching/10."""
 
-from canonical.contracts.matching.v6.contract import apply_version
+from canonical.contracts.matching.engine.contract import apply_version
 from canonical.contracts.state import Decision, Entry, View
 from canonical.rules.versions import RulesOn
 

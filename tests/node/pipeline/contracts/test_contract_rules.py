@@ -55,3 +55,11 @@ def test_a_violation_is_reported_at_its_file_and_line(copy: Path, file: str, sou
     [finding] = lint_versions("matching/2", package=copy)
     assert (finding.file, finding.line) == (f"canonical/{file}", lines + 1)
     assert what in str(finding)
+
+
+@pytest.mark.heavy
+def test_a_version_is_checked_with_the_whole_engine(copy: Path):
+    with (copy / "contracts/matching/engine/erasure.py").open("a") as source:
+        source.write("import time\n")
+    [finding] = lint_versions("matching/6", package=copy)
+    assert finding.file == "canonical/contracts/matching/engine/erasure.py"

@@ -43,7 +43,7 @@ DAY_MICROSECONDS = 86_400_000_000
 @pytest.fixture(autouse=True)
 def small_portions(monkeypatch):
     """In every test, because a restored node replays the entries of the earlier ones."""
-    monkeypatch.setattr("canonical.contracts.matching.v6.rematch.SIDES_MAX", 1)
+    monkeypatch.setattr("canonical.contracts.matching.engine.rematch.SIDES_MAX", 1)
 
 
 async def test_nodes_that_stop_after_the_signature_apply_it_in_portions(case, scene, firms, monkeypatch):

@@ -13,7 +13,7 @@ from scenes.settlement.custodians import custodian_settings
 
 from canonical import identifiers
 from canonical.calculation.calculation import calculate
-from canonical.contracts.matching.v6.fields import compare_part
+from canonical.contracts.matching.engine.fields import compare_part
 from canonical.trade import Terms
 from node.core.store.connections import StoreConnection
 
