@@ -28,7 +28,7 @@ What a firm receives:
     difference_words,                   describe a difference, or a probable input error
     difference_japanese, advice
     finality                            marks an answer as provisional or withdrawn
-    hearing                             decides which of the counterparty's messages a side may see
+    withheld_amounts                    decides which of the counterparty's messages a side may see
 
 After the agreement:
     journal, release                    check the agreed trade and its instructions against the firms' own

@@ -1,7 +1,7 @@
 """Adds advice to the answer about an unmatched trade that probably results from an input error."""
 
 from canonical.answer import Answer, AnswerStatus
-from canonical.answer_text import NOTHING_SAID, SEPARATOR, shortened_text
+from canonical.answer_text import AWAITING_COUNTERPARTY, SEPARATOR, shortened_text
 from canonical.difference_japanese import difference_in_japanese
 from canonical.difference_words import difference_text
 from canonical.identifiers import Reference
@@ -33,17 +33,17 @@ def with_corrected(answer: Answer, references: tuple[Reference, ...]) -> Answer:
 def with_advice(answer: Answer, words: str, words_ja: str) -> Answer:
     """Add advice, in English and Japanese, to an answer's text and summary."""
     update = {
-        "text": _told(answer.text, words),
-        "text_ja": _told(answer.text_ja or answer.text, words_ja),
+        "text": _add_advice(answer.text, words),
+        "text_ja": _add_advice(answer.text_ja or answer.text, words_ja),
     }
     if answer.summary or not answer.text:  # without a summary, formats tell the whole text
-        update["summary"] = _told(answer.summary, words)
-        update["summary_ja"] = _told(answer.summary_ja or answer.summary, words_ja)
+        update["summary"] = _add_advice(answer.summary, words)
+        update["summary_ja"] = _add_advice(answer.summary_ja or answer.summary, words_ja)
     return answer.model_copy(update=update)
 
 
-def _told(text: str, words: str) -> str:
-    """Put the advice in place of NOTHING_SAID, or else append it to the text."""
-    if NOTHING_SAID in text:
-        return shortened_text(text.replace(NOTHING_SAID, words, 1))
+def _add_advice(text: str, words: str) -> str:
+    """Put the advice in place of AWAITING_COUNTERPARTY, or else append it to the text."""
+    if AWAITING_COUNTERPARTY in text:
+        return shortened_text(text.replace(AWAITING_COUNTERPARTY, words, 1))
     return shortened_text(SEPARATOR.join(filter(None, (text, words))))

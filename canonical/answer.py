@@ -52,7 +52,7 @@ from canonical.settlement.identifiers import Uti, uti_of
 from canonical.trade import BlockFigures, FundFigures, Terms
 from canonical.trade_ids import plain_id
 
-__all__ = ["Answer", "AnswerStatus", "Finality", "FundAnswer", "Parts", "answers", "overheard"]
+__all__ = ["Answer", "AnswerStatus", "Finality", "FundAnswer", "Parts", "answers", "build_drop_copy"]
 
 ID_CHARACTERS_MAX = 64
 Parts = Mapping[str, tuple[FundState, ...]]
@@ -84,7 +84,7 @@ class Finality(StrEnum):
     WITHDRAWN = "withdrawn"  # reported as provisional, then not confirmed: no longer valid
 
 
-class _Told(Canonical):
+class _AnswerModel(Canonical):
     """Base of answer models: texts that list all funds' differences may be longer than those of messages."""
 
     __pydantic_config__: ClassVar[ConfigDict] = {
@@ -93,7 +93,7 @@ class _Told(Canonical):
     }
 
 
-class FundAnswer(_Told):
+class FundAnswer(_AnswerModel):
     """The status of one fund in an answer."""
 
     account: FundAccount
@@ -117,7 +117,7 @@ class FundAnswer(_Told):
     """The differences and their causes in Japanese. Empty if there are none."""
 
 
-class FundCalculation(_Told):
+class FundCalculation(_AnswerModel):
     """One fund's figures as calculated by the agreed rules."""
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
@@ -131,7 +131,7 @@ class FundCalculation(_Told):
     """The receiver's own reference for this fund."""
 
 
-class Answer(_Told):
+class Answer(_AnswerModel):
     """The status reported to a client for one raw message, which may hold several canonical messages."""
 
     id: Annotated[str, Field(max_length=ID_CHARACTERS_MAX)]
@@ -195,12 +195,12 @@ def answers(
     if isinstance(outcome, Result):
         if outcome.alleged is not None and outcome.alleged.to is role:
             return (_alleged(outcome, outcome.alleged),)
-        told = _of_result(outcome, role, parts)
-        return tuple(_identified(answer, outcome, network) for answer in told)
+        built = _of_result(outcome, role, parts)
+        return tuple(_identified(answer, outcome, network) for answer in built)
     return (_of_entry(outcome),) if outcome.to is role else ()
 
 
-def overheard(result: Result, role: Role, network: str = "") -> Answer:
+def build_drop_copy(result: Result, role: Role, network: str = "") -> Answer:
     """Build the drop copy of a result for a third party of side `role`, such as a trust bank.
 
     The third party has sent nothing to answer, so the copy refers to its side's messages or, without any, to
@@ -208,11 +208,11 @@ def overheard(result: Result, role: Role, network: str = "") -> Answer:
     """
     resting = (*result.block.sources, *(s for f in result.funds for s in f.sources), *result.cancellations)
     stated = [source for source in resting if source.kind in _STATING] or resting
-    said = tuple(dict.fromkeys(source for source in stated if source.author is role)) or tuple(stated)
+    cited = tuple(dict.fromkeys(source for source in stated if source.author is role)) or tuple(stated)
     plain = result.model_copy(update={"change": None, "requests": ()})
-    answer = _of_message(plain, role, said, list(result.funds), 0, calculated_texts(result))
-    told = answer.model_copy(update={"id": f"{result.id}-t", "theirs": _references(stated, role)})
-    return _identified(told, result, network)
+    answer = _of_message(plain, role, cited, list(result.funds), 0, calculated_texts(result))
+    copy = answer.model_copy(update={"id": f"{result.id}-t", "theirs": _references(stated, role)})
+    return _identified(copy, result, network)
 
 
 def _identified(answer: Answer, result: Result, network: str) -> Answer:
@@ -254,8 +254,8 @@ def _of_result(result: Result, role: Role, parts: Parts) -> tuple[Answer, ...]:
                 shown.append(fund)
     calculated = calculated_texts(result)
     return tuple(
-        _of_message(result, role, tuple(said), funds[raw], number, calculated, part=parts.get(raw))
-        for number, (raw, said) in enumerate(sources.items())
+        _of_message(result, role, tuple(answered), funds[raw], number, calculated, part=parts.get(raw))
+        for number, (raw, answered) in enumerate(sources.items())
         if funds[raw] or parts.get(raw) != ()
     )
 
@@ -263,7 +263,7 @@ def _of_result(result: Result, role: Role, parts: Parts) -> tuple[Answer, ...]:
 def _of_message(
     result: Result,
     role: Role,
-    said: tuple[Source, ...],
+    answered: tuple[Source, ...],
     funds: list[FundState],
     number: int,
     calculated: dict[FundAccount, list[str]],
@@ -271,9 +271,9 @@ def _of_message(
     part: tuple[FundState, ...] | None = None,
 ) -> Answer:
     """Build one answer. calculated: each fund's calculation as text. part: as in `Parts`, or None."""
-    whole = part is None and any(source in result.block.sources for source in said)
+    whole = part is None and any(source in result.block.sources for source in answered)
     standing = [*funds, *(part or ())]
-    cancelling = _is_taking_back(result, said)
+    cancelling = _is_cancelling(result, answered)
     differences = explained(result.block.differences, result.diagnosis, None) if whole else ()
     shown = tuple(_fund_answer(f, role, result, calculated.get(f.account, [])) for f in funds)
     parted, name = parting(differences), f"{result.id}-{number}"
@@ -285,7 +285,7 @@ def _of_message(
     return Answer(
         id=name,
         outcome=result.id,
-        to=said,
+        to=answered,
         status=AnswerStatus.CANCELLED if cancelling else status_of(result, role, standing, whole=whole),
         awaits=result.waiting.of if whole and result.waiting is not None else None,
         theirs=_references(result.block.sources, role) if whole else (),
@@ -311,10 +311,10 @@ def with_plain_id(answer: Answer) -> Answer:
     return answer if trade == answer.trade else answer.model_copy(update={"trade": trade})
 
 
-def _is_taking_back(result: Result, said: tuple[Source, ...]) -> bool:
+def _is_cancelling(result: Result, answered: tuple[Source, ...]) -> bool:
     """Return whether a message cancels something and states at most the remaining block."""
-    left = [source for source in said if source not in result.cancellations]
-    return len(left) < len(said) and all(source.kind is Kind.EXECUTION_NOTICE for source in left)
+    left = [source for source in answered if source not in result.cancellations]
+    return len(left) < len(answered) and all(source.kind is Kind.EXECUTION_NOTICE for source in left)
 
 
 def _references(sources: Iterable[Source], role: Role) -> tuple[Reference, ...]:
@@ -374,7 +374,7 @@ def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[s
     differences = explained(fund.differences, result.diagnosis, fund.account.code)
     unaffirmed = explained(fund.unaffirmed, result.unaffirmed, fund.account.code)
     awaited = [] if fund.awaits is None else [awaited_text(fund.awaits)]
-    told = [*warnings, difference_text(differences), unaffirmed_text(unaffirmed), *awaited, *calculated]
+    texts = [*warnings, difference_text(differences), unaffirmed_text(unaffirmed), *awaited, *calculated]
     japanese = [
         *(list_warnings(result, japanese=True) if warnings else ()),
         difference_text(differences, japanese=True),
@@ -391,7 +391,7 @@ def _fund_answer(fund: FundState, role: Role, result: Result, calculated: list[s
         unaffirmed=unaffirmed,
         awaits=fund.awaits,
         theirs=theirs,
-        text=shortened_text(SEPARATOR.join(filter(None, told))),
+        text=shortened_text(SEPARATOR.join(filter(None, texts))),
         text_ja=shortened_text(SEPARATOR.join(filter(None, japanese))) if is_explained else "",
     )
 
@@ -402,5 +402,5 @@ def _japanese(
     """Format the differences and their causes in Japanese; empty if there are none."""
     if not any(d.explanation_ja for d in differences) and not any(fund.text_ja for fund in funds):
         return ""
-    told = [(fund.account.code, fund.text_ja or fund.text) for fund in funds]
-    return result_text(result, role, differences, told, japanese=True)
+    fund_texts = [(fund.account.code, fund.text_ja or fund.text) for fund in funds]
+    return result_text(result, role, differences, fund_texts, japanese=True)

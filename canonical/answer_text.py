@@ -16,7 +16,7 @@ from canonical.trade_ids import plain_id
 
 TEXT_CHARACTERS_MAX = 200_000  # a hundred funds in which every figure differs are less than half of it
 SEPARATOR = "; "  # between what is said
-NOTHING_SAID = "the other side has said nothing yet"
+AWAITING_COUNTERPARTY = "the other side has said nothing yet"
 ROLE_NAMES = {Role.BROKER: "broker", Role.INVESTOR: "asset manager"}
 _WORD_CHARACTERS_MAX = 64  # the longest reference; figures are shorter
 
@@ -108,7 +108,7 @@ def result_text(
     if _is_unlike(result):
         parts.append("the trade stays as agreed; these figures differ from it")
     if result.alleged is not None:
-        parts.append(NOTHING_SAID)
+        parts.append(AWAITING_COUNTERPARTY)
     if result.change is not None:
         parts.append(change_text(result, role))
     parts += _counted(result)
@@ -194,12 +194,12 @@ def shortened_text(text: str, characters_max: int = TEXT_CHARACTERS_MAX, mark: s
     """
     if len(text) <= characters_max:
         return text
-    said = text.split(SEPARATOR)
-    room, kept = characters_max - len(_more(len(said), mark)) + len(SEPARATOR), 0
-    while kept < len(said) and (room := room - len(said[kept]) - len(SEPARATOR)) >= 0:
+    clauses = text.split(SEPARATOR)
+    room, kept = characters_max - len(_more(len(clauses), mark)) + len(SEPARATOR), 0
+    while kept < len(clauses) and (room := room - len(clauses[kept]) - len(SEPARATOR)) >= 0:
         kept += 1
     if kept:
-        return SEPARATOR.join(said[:kept]) + _more(len(said) - kept, mark)
+        return SEPARATOR.join(clauses[:kept]) + _more(len(clauses) - kept, mark)
     return _cut(text, characters_max, mark)
 
 
@@ -223,9 +223,9 @@ def pieces_of(text: str, characters_max: int) -> list[str]:
     """
     pieces: list[str] = []
     while len(text) > characters_max:
-        said = text.rfind(SEPARATOR, characters_max // 2, characters_max) + 1
+        clause_end = text.rfind(SEPARATOR, characters_max // 2, characters_max) + 1
         gap = text.rfind(" ", max(0, characters_max - _WORD_CHARACTERS_MAX), characters_max + 1)
-        end = said or (gap if gap > 0 else characters_max)
+        end = clause_end or (gap if gap > 0 else characters_max)
         pieces.append(text[:end])
         text = text[end:].removeprefix(" ")
     return [*pieces, text]

@@ -9,10 +9,10 @@ from dataclasses import replace
 from typing import TypeVar
 
 from canonical.amounts import total
-from canonical.message import CapacityShare, Confirmation, Said
+from canonical.message import BaseMessage, CapacityShare, Confirmation
 from canonical.trade import FundFigures
 
-_Message = TypeVar("_Message", bound=Said)
+_Message = TypeVar("_Message", bound=BaseMessage)
 
 
 def select_capacities(

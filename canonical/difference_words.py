@@ -31,14 +31,14 @@ def _explained(difference: Difference, diagnosis: Diagnosis | None, account: str
     own = [_narrowed(cause, difference, account) for cause in causes]
     words = {
         "explanation": " / ".join(
-            in_english(c, sides.english, beside_figures=True) for c in own if c.kind not in _SAID
+            in_english(c, sides.english, beside_figures=True) for c in own if c.kind not in _SELF_EXPLANATORY
         ),
         "explanation_ja": "。".join(in_japanese(cause, sides.japanese) for cause in own),
     }
     return difference.model_copy(update=words)
 
 
-_SAID = (Kind.STATED, Kind.NOT_COMPUTED)  # both values say it all
+_SELF_EXPLANATORY = (Kind.STATED, Kind.NOT_COMPUTED)  # both values say it all
 
 
 def _narrowed(cause: Cause, difference: Difference, account: str | None) -> Cause:

@@ -71,7 +71,7 @@ class CapacityShare(Canonical):
     """How much the broker traded in this capacity."""
 
 
-class Said(Canonical):
+class BaseMessage(Canonical):
     """The fields common to all canonical messages."""
 
     author: ClassVar[Role | None] = None
@@ -91,7 +91,7 @@ class Said(Canonical):
     """Free text, which may have line feeds."""
 
 
-class ExecutionNotice(Said):
+class ExecutionNotice(BaseMessage):
     """Step 1: the broker reports the executed block."""
 
     author = Role.BROKER
@@ -103,7 +103,7 @@ class ExecutionNotice(Said):
     as_stated: AsStated | None = None
 
 
-class BlockResponse(Said):
+class BlockResponse(BaseMessage):
     """Step 2: the investor accepts or rejects the block."""
 
     author = Role.INVESTOR
@@ -114,7 +114,7 @@ class BlockResponse(Said):
     """True accepts the block trade, and false rejects it."""
 
 
-class AllocationInstruction(Said):
+class AllocationInstruction(BaseMessage):
     """Step 3: the investor allocates the block to funds."""
 
     author = Role.INVESTOR
@@ -132,7 +132,7 @@ class AllocationInstruction(Said):
         return self
 
 
-class AllocationResponse(Said):
+class AllocationResponse(BaseMessage):
     """Step 4: the broker accepts the allocation, or rejects it in full or for some funds."""
 
     author = Role.BROKER
@@ -154,7 +154,7 @@ class AllocationResponse(Said):
         return self
 
 
-class _Figures(Said):
+class _Figures(BaseMessage):
     """Amounts per fund."""
 
     terms: Terms
@@ -200,7 +200,7 @@ class InvestorCalculation(_Figures):
     kind: Literal[Kind.INVESTOR_CALCULATION] = Kind.INVESTOR_CALCULATION
 
 
-class Affirmation(Said):
+class Affirmation(BaseMessage):
     """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks."""
 
     author = Role.INVESTOR
@@ -213,7 +213,7 @@ class Affirmation(Said):
     """True affirms the figures, and false rejects them."""
 
 
-class Cancellation(Said):
+class Cancellation(BaseMessage):
     """Step 8: cancels the author's messages of every kind that have the reference `cancels`."""
 
     kind: Literal[Kind.CANCELLATION] = Kind.CANCELLATION
@@ -226,7 +226,7 @@ class Cancellation(Said):
     Otherwise only the amendment is withdrawn. From matching/8 on."""
 
 
-class ChangeResponse(Said):
+class ChangeResponse(BaseMessage):
     """Step 9: accepts or rejects a change that the counterparty requested after match agreed."""
 
     kind: Literal[Kind.CHANGE_RESPONSE] = Kind.CHANGE_RESPONSE
@@ -236,7 +236,7 @@ class ChangeResponse(Said):
     """True accepts the change. Accepting a replacement that has all figures makes them the author's own."""
 
 
-class CalculationRequest(Said):
+class CalculationRequest(BaseMessage):
     """Step 10: requests a trade's figures by the agreed rules, or adopts them as the author's own."""
 
     kind: Literal[Kind.CALCULATION_REQUEST] = Kind.CALCULATION_REQUEST
@@ -265,7 +265,7 @@ class Rematch(Canonical):
     """The sending node's clock, in seconds since 1970."""
 
 
-class Reminder(Said):
+class Reminder(BaseMessage):
     """Step 11: a deadline has passed, so open trades are reported again. Sent by a node, not a client."""
 
     kind: Literal[Kind.REMINDER] = Kind.REMINDER
@@ -327,7 +327,7 @@ Message = Annotated[
 
 MESSAGE: TypeAdapter[Message] = TypeAdapter(Message)
 
-CLASSES: dict[Kind, type[Said]] = {
+CLASSES: dict[Kind, type[BaseMessage]] = {
     Kind.EXECUTION_NOTICE: ExecutionNotice,
     Kind.BLOCK_RESPONSE: BlockResponse,
     Kind.ALLOCATION_INSTRUCTION: AllocationInstruction,

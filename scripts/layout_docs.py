@@ -8,7 +8,7 @@ from adapters.field_docs import DescribedByteForm, read_field_docs
 from canonical.answer import Answer
 from canonical.base import Model
 from canonical.diagnosis import cause
-from canonical.message import CLASSES, ExecutionNotice, Said
+from canonical.message import CLASSES, BaseMessage, ExecutionNotice
 from canonical.problems import Rule
 from canonical.result import Receipt, Rejection, Result
 from canonical.rules.compared import BLOCK_FIELDS, FUND_FIELDS, SETTLEMENT_FIELDS, TOTAL_FIELDS
@@ -114,7 +114,7 @@ def page() -> str:
     seen = set(messages)
     field_types = [field.annotation for model in messages for field in model.model_fields.values()]
     return TEXT.format(
-        common=_format_fields(ExecutionNotice, Said.model_fields),
+        common=_format_fields(ExecutionNotice, BaseMessage.model_fields),
         messages=_format_models(messages),
         parts=_format_models(_find_models(field_types, seen)),
         outcomes=_format_models(_find_models((Receipt, Rejection, Result), seen)),
@@ -139,7 +139,7 @@ def _find_models(types: Iterable[Any], seen: set[type[Model]]) -> list[type[Mode
 def _format_models(models: Iterable[type[Model]]) -> str:
     parts: list[str] = []
     for model in models:
-        common = Said.model_fields if issubclass(model, Said) else {}
+        common = BaseMessage.model_fields if issubclass(model, BaseMessage) else {}
         own = [name for name in model.model_fields if name not in common]
         description = DEFINITIONS[model.__name__]["description"]
         parts.append(f"### {model.__name__}\n\n{description}\n\n{_format_fields(model, own)}")

@@ -94,7 +94,7 @@ def calculate(
     accrued = sheet.accrued(accrual) if accrual else [portion.accrued for portion in deal.portions]
     if problem := _too_large(deal, sheet, _added(commissions, *fees.values(), taxes), accrued):
         return (problem,)
-    found = _told(deal, sheet, commissions, fees, taxes, accrued)
+    found = _build_calculation(deal, sheet, commissions, fees, taxes, accrued)
     days = accrual.days if accrual else None
     return found.model_copy(update={"settlement_date": settles, "days_accrued": days})
 
@@ -211,7 +211,7 @@ def _too_large(
     return Problem(field="gross", value=shortened(plain(most)), rule=Rule.OUT_OF_RANGE, text=text)
 
 
-def _told(
+def _build_calculation(
     deal: Deal,
     sheet: Sheet,
     commissions: Amounts,

@@ -80,13 +80,13 @@ def tariff_text(tariff: Tariff, gross: Decimal, quantity: Decimal) -> str:
     """Format the formula of a commission: "56910000 x 0.001, at most 50000, less 10 %"."""
     if tariff.applied is Bands.MARGINAL:
         parts = amounts_in(tariff.bands, gross)
-        told = " + ".join(f"{plain(amount)} x {plain(rate)}" for amount, rate in parts) or "0"
+        formula = " + ".join(f"{plain(amount)} x {plain(rate)}" for amount, rate in parts) or "0"
     else:
-        told = _parts_text(band_of(tariff.bands, gross), gross, quantity)
+        formula = _parts_text(band_of(tariff.bands, gross), gross, quantity)
     limits = "".join(_limits(tariff))
     less = f", less {plain(tariff.discount_percent)} %" if tariff.discount_percent else ""
     cap = "" if tariff.maximum_rate is None else f", capped at {plain(gross)} x {plain(tariff.maximum_rate)}"
-    return told + (less + limits if tariff.discounted is Discounted.FIRST else limits + less) + cap
+    return formula + (less + limits if tariff.discounted is Discounted.FIRST else limits + less) + cap
 
 
 def fee_text(fee: FeeRule, gross: Decimal, quantity: Decimal) -> str:

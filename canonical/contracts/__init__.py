@@ -81,7 +81,7 @@ WITHOUT_SETTLEMENT_DETAILS = frozenset({"matching/1", "matching/2"})
 """Versions that know no settlement details, trust bank's affirmation or cancellation of one fund."""
 
 SPEAKING_FIRST = frozenset(CONTRACTS) - WITHOUT_SETTLEMENT_DETAILS - {"matching/3"}
-"""Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
+"""Versions whose rules can withhold amounts until a side has stated its own (canonical.withheld_amounts)."""
 
 WITH_MARKETS = SPEAKING_FIRST
 """Versions that support markets, and the fields added to canonical/trade.py with them."""

@@ -186,8 +186,8 @@ class Chain:
                 for each, amounts in zip(self._inputs, targets, strict=True)
             )
             if unlike:
-                told = self._reasons("fees", unlike, (broker, investor), targets)
-                found += self._causes("fees", told, (broker, investor), fee=kind)
+                explained = self._reasons("fees", unlike, (broker, investor), targets)
+                found += self._causes("fees", explained, (broker, investor), fee=kind)
         return found
 
     def _fund_fees(self, amounts: Targets) -> FundFees | None:
@@ -209,18 +209,20 @@ class Chain:
             ]
             if len(steps) == len(self._inputs):
                 return self._computed("accrued", (steps[0], steps[1]))
-        told = [
+        explained = [
             Parted(
                 place, *pair, reason_without_coupon(self._stated, place) if master else Reason(Kind.STATED)
             )
             for place, pair in parted
         ]
-        return causes_of("accrued", told, self._accounts, EVERYONE, currency=self._stated[0].currency)
+        return causes_of("accrued", explained, self._accounts, EVERYONE, currency=self._stated[0].currency)
 
     def _stated_only(self, field: str) -> list[Cause]:
         """The causes of a field for which no convention is looked for."""
-        told = [Parted(place, *pair, Reason(Kind.STATED)) for place, pair in self._differing.get(field, ())]
-        return causes_of(field, told, self._accounts, EVERYONE)
+        explained = [
+            Parted(place, *pair, Reason(Kind.STATED)) for place, pair in self._differing.get(field, ())
+        ]
+        return causes_of(field, explained, self._accounts, EVERYONE)
 
     def _nets(self) -> list[Cause]:
         broker, investor = (NetStep(each, self._rules.gross) for each in self._inputs)
@@ -232,25 +234,25 @@ class Chain:
         if not parted:
             return []
         steps = ConversionStep(*self._inputs), ConversionStep(*reversed(self._inputs))
-        told = []
+        explained = []
         for each in self._reasons(field, parted, steps, self._targets(field)):
             funds = (stated.funds[each.place] for stated in self._stated)
             is_one_currency = len({fund.settlement_currency for fund in funds if fund is not None}) == 1
             reason = name_both_ways(each.reason, (steps[0].rates[each.place], steps[1].rates[each.place]))
-            told.append(replace(each, reason=reason if is_one_currency else Reason(Kind.STATED)))
-        return causes_of(field, told, self._accounts, EVERYONE)
+            explained.append(replace(each, reason=reason if is_one_currency else Reason(Kind.STATED)))
+        return causes_of(field, explained, self._accounts, EVERYONE)
 
     def _computed(self, field: str, steps: Steps) -> list[Cause]:
         """The causes of one field of the funds."""
         parted = self._of_funds(field)
-        told = self._reasons(field, parted, steps, self._targets(field)) if parted else []
-        return self._causes(field, told, steps)
+        explained = self._reasons(field, parted, steps, self._targets(field)) if parted else []
+        return self._causes(field, explained, steps)
 
     def _causes(
-        self, field: str, told: Sequence[Parted], steps: Steps, fee: FeeKind | None = None
+        self, field: str, explained: Sequence[Parted], steps: Steps, fee: FeeKind | None = None
     ) -> list[Cause]:
         agreed = steps[0].agreed, steps[1].agreed
-        return causes_of(field, told, self._accounts, agreed, fee=fee, currency=self._stated[0].currency)
+        return causes_of(field, explained, self._accounts, agreed, fee=fee, currency=self._stated[0].currency)
 
     def _reasons(
         self, field: str, parted: Sequence[tuple[int, Pair]], steps: Steps, targets: Both

@@ -165,8 +165,8 @@ def _first(levels: Sequence[Values | None], name: str) -> str | None:
 def stated(block: Values | None, funds: tuple[Values | None, ...], *, all_funds: bool) -> Stated:
     """One side's words as figures. all_funds: none is left out of `funds`."""
     terms = block if block is not None else next((each for each in funds if each is not None), {})
-    said = (each["currency"] for each in (block, *funds) if each is not None and "currency" in each)
-    currency = next(said, "")
+    currencies = (each["currency"] for each in (block, *funds) if each is not None and "currency" in each)
+    currency = next(currencies, "")
     whole = figures(block) if block is not None else None
     parts = tuple(figures(each) if each is not None else None for each in funds)
     order_format = OrderFormat(terms["order_format"]) if "order_format" in terms else None

@@ -49,8 +49,8 @@ class Stating:
         """All of them, in the order in which a trade comes about."""
         for field in STATED:
             if self._compares(field):
-                yield from self._told(field)
-        yield from self._told("quantity_type")
+                yield from self._list_stated_causes(field)
+        yield from self._list_stated_causes("quantity_type")
         yield from self._settlement()
         yield from self._missing()
         yield from self._quantities()
@@ -64,7 +64,7 @@ class Stating:
         tolerances: list[Tolerance] = [getattr(level, field) for level in levels if hasattr(level, field)]
         return any(tolerance.compares for tolerance in tolerances)
 
-    def _told(self, field: str) -> list[Cause]:
+    def _list_stated_causes(self, field: str) -> list[Cause]:
         """A field for which no convention is looked for: one cause for each pair of values."""
         groups: dict[Pair, list[Parted]] = {}
         for place, pair in self.parted(field):
@@ -114,14 +114,14 @@ class Stating:
     def _missing(self) -> list[Cause]:
         """Funds that one side does not name although it has named its whole block."""
         full = [_is_full(stated) for stated in self._stated]
-        told = Reason(Kind.STATED)
+        as_stated = Reason(Kind.STATED)
         by_investor = [
-            Parted(place, "", fund.account, told)
+            Parted(place, "", fund.account, as_stated)
             for place, fund in enumerate(self._funds)
             if fund.broker is None and full[0]
         ]
         by_broker = [
-            Parted(place, fund.account, "", told)
+            Parted(place, fund.account, "", as_stated)
             for place, fund in enumerate(self._funds)
             if fund.investor is None and full[1]
         ]

@@ -65,13 +65,13 @@ def find_overruling(
         if own.entry.endings and own.entry.position > deal.positions.get(fund.agreed.origin, new.position):
             return new
         # The firm had asked for these figures, but has taken that back.
-        taken_back = _list_taken_back(lines, fund)
-        if any(one.entry.position > old.position and lines.is_equal(one, fund) for one in taken_back):
+        retracted_lines = _list_retracted(lines, fund)
+        if any(one.entry.position > old.position and lines.is_equal(one, fund) for one in retracted_lines):
             return new
     return None
 
 
-def _list_taken_back(lines: Assignment, fund: TradeFund) -> list[StatedLine]:
+def _list_retracted(lines: Assignment, fund: TradeFund) -> list[StatedLine]:
     retracted = fund.trade.retracted.get((lines.role, fund.key[1]), ())
     return [*retracted, *(one for one in lines.list_owned(fund) if one.ended_by is not None)]
 

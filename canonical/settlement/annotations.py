@@ -19,12 +19,12 @@ from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount, Reference
 from canonical.message import (
     Affirmation,
     AllocationResponse,
+    BaseMessage,
     BlockResponse,
     ChangeResponse,
     ExecutionNotice,
     Message,
     Role,
-    Said,
 )
 from canonical.settlement.participants import build_side
 from canonical.trade import Allocation, FundFigures, Settlement, SettlementSide
@@ -77,7 +77,7 @@ _OF_PARTIES: Final = (
     AnnotationKind.CUSTODIAN,
     AnnotationKind.UNAPPROVED,
 )
-_Message = TypeVar("_Message", bound=Said)
+_Message = TypeVar("_Message", bound=BaseMessage)
 
 
 def annotate(message: _Message, annotations: Iterable[Annotation]) -> _Message:
@@ -96,7 +96,7 @@ def annotate(message: _Message, annotations: Iterable[Annotation]) -> _Message:
     return message.model_copy(update={"remarks": f"{remarks}\n{lines}" if remarks else lines})
 
 
-def _merge_funds(message: Said, annotations: Iterable[Annotation]) -> Iterator[Annotation]:
+def _merge_funds(message: BaseMessage, annotations: Iterable[Annotation]) -> Iterator[Annotation]:
     """Merge the annotations that differ only in their funds, since the remarks have little room."""
     all_funds = dict.fromkeys(part.account.code for part in list_parts(message))
     funds_of: dict[Annotation, dict[str, None]] = {}
@@ -116,7 +116,7 @@ def _format_line(annotation: Annotation) -> str:
     return _PREFIX + _LINE.dump_json(annotation).decode()
 
 
-def read_annotations(message: Said, account: FundAccount | None = None) -> Iterator[Annotation]:
+def read_annotations(message: BaseMessage, account: FundAccount | None = None) -> Iterator[Annotation]:
     """Yield a message's annotations, or only those that concern one fund."""
     for line in message.remarks.split("\n") if message.remarks else ():
         if line.startswith(_PREFIX):
@@ -136,12 +136,12 @@ def without_annotations(message: _Message) -> _Message:
     return message.model_copy(update={"remarks": "\n".join(lines) or None})
 
 
-def list_parts(message: Said) -> Sequence[Allocation | FundFigures]:
+def list_parts(message: BaseMessage) -> Sequence[Allocation | FundFigures]:
     """Return a message's allocations or fund figures."""
     return getattr(message, "allocations", ()) or getattr(message, "funds", ())
 
 
-def list_settlements(message: Said) -> list[Settlement | None]:
+def list_settlements(message: BaseMessage) -> list[Settlement | None]:
     """List the settlement details of a message's funds, or those of a notice."""
     if isinstance(message, ExecutionNotice):
         return [message.settlement]

@@ -158,11 +158,11 @@ def next_state(state: State, event: Event) -> State:
 
 
 def progress_of(
-    instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_taken_back: bool
+    instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_cancel_requested: bool
 ) -> Progress:
     """Replay the answers about an instruction and its cancellation, the latest last.
 
-    is_taken_back: whether its cancellation was requested.
+    is_cancel_requested: whether its cancellation was requested.
     """
     replay = _Replay(instruction, read_tolerance(answers))
     for answer in answers:
@@ -170,7 +170,7 @@ def progress_of(
 
     state = replay.state
     is_cancellation_refused = False
-    if is_taken_back:
+    if is_cancel_requested:
         # A request that SWIFT has rejected leaves the instruction as live as one that the custodian denies.
         is_cancellation_refused = replay.is_cancellation_refused or replay.cancellation_nak is not None
         if state is State.REFUSED_BY_NETWORK:

@@ -1,7 +1,7 @@
 """Decides the next message to a custodian for a fund, from the agreed trade and earlier instructions.
 
     next_instruction(due, before) -> SettlementInstruction | None
-    standing_of(instruction, answers, is_taken_back=...) -> Standing
+    standing_of(instruction, answers, is_cancel_requested=...) -> Standing
 
 An instruction stays live until the custodian confirms its cancellation; only then is it replaced. The same
 inputs give the same message, with the same reference, on every node.
@@ -65,10 +65,10 @@ def next_instruction(
             return None
         # It is outdated and live, so it would settle on the old terms.
         if last.standing is Standing.INSTRUCTED:
-            return taking_back(last.instruction)
+            return build_cancellation(last.instruction)
         # It is outdated and rejected, but the custodian can repair it at any time.
         if last.standing is Standing.REFUSED and last.is_repairable:
-            return taking_back(last.instruction)
+            return build_cancellation(last.instruction)
 
     if due is None:
         return None
@@ -79,24 +79,24 @@ def next_instruction(
 
 
 def standing_of(
-    instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_taken_back: bool
+    instruction: SettlementInstruction, answers: Sequence[CustodianAnswer], *, is_cancel_requested: bool
 ) -> Standing:
     """Derive an instruction's summary status from its custodian's responses, the latest last.
 
-    is_taken_back: whether its cancellation was requested.
+    is_cancel_requested: whether its cancellation was requested.
     """
-    progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
-    return standing_at(progress, is_taken_back=is_taken_back)
+    progress = progress_of(instruction, answers, is_cancel_requested=is_cancel_requested)
+    return standing_at(progress, is_cancel_requested=is_cancel_requested)
 
 
-def standing_at(progress: Progress, *, is_taken_back: bool) -> Standing:
+def standing_at(progress: Progress, *, is_cancel_requested: bool) -> Standing:
     """Summarise an instruction's progress. Nothing replaces one by which anything has moved."""
     if progress.state is State.SETTLED:
         return Standing.SETTLED
     if progress.is_dead:
-        ended = Standing.CANCELLED if is_taken_back else Standing.REFUSED
+        ended = Standing.CANCELLED if is_cancel_requested else Standing.REFUSED
         return Standing.KEPT if progress.has_moved else ended
-    if is_taken_back:
+    if is_cancel_requested:
         return Standing.KEPT if progress.is_cancellation_refused else Standing.CANCELLING
     return Standing.REFUSED if progress.state is State.REJECTED else Standing.INSTRUCTED
 
@@ -161,10 +161,10 @@ def _numbered(due: SettlementInstruction, number: int) -> SettlementInstruction:
     return due.model_copy(update={"reference": name})
 
 
-def taking_back(told: SettlementInstruction) -> SettlementInstruction:
+def build_cancellation(instruction: SettlementInstruction) -> SettlementInstruction:
     """Build the cancellation of an instruction."""
-    name = cancellation_reference(told.reference)
-    return replace(told, function=Function.CANCEL, reference=name, cancels=told.reference)
+    name = cancellation_reference(instruction.reference)
+    return replace(instruction, function=Function.CANCEL, reference=name, cancels=instruction.reference)
 
 
 def build_release(instruction: SettlementInstruction) -> SettlementInstruction:

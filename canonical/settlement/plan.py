@@ -18,10 +18,10 @@ from canonical.settlement.instruction import Function, Movement, SettlementInstr
 from canonical.settlement.next_step import (
     Instructed,
     Standing,
+    build_cancellation,
     build_release,
     list_changes,
     next_instruction,
-    taking_back,
 )
 from canonical.settlement.would_fail import lacking
 from canonical.trade import Side
@@ -86,7 +86,7 @@ class FundFacts:
 def plan(facts: FundFacts) -> list[Step]:
     """Return a fund's steps: the cancellation of each replaced instruction that is live, then the next."""
     reinstated = (one for one in facts.instructions[:-1] if one.standing is Standing.INSTRUCTED)
-    steps = [Step(Action.CANCEL, taking_back(one.instruction)) for one in reinstated]
+    steps = [Step(Action.CANCEL, build_cancellation(one.instruction)) for one in reinstated]
     step = None if facts.is_paused or facts.is_inherited else _plan_next(facts)
     return [*steps, step] if step is not None else steps
 

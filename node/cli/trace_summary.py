@@ -66,7 +66,7 @@ def print_trace_summary(
     for text in found.set_aside:
         console.print(text, style="bold red")
     last = {result.trade: result for result in found.results}
-    spoke = {message.sender for message in found.messages if message.canonical is not None}
+    senders = {message.sender for message in found.messages if message.canonical is not None}
     for row in found.trades:
         funds = f", {row.funds_matched} of {row.funds_total} funds matched" if row.funds_total else ""
         console.print(f"{row.trade}  {name_status(row.status)}{funds}", style=MARKS.get(row.status, "bold"))
@@ -74,7 +74,7 @@ def print_trace_summary(
         meant = [("probably meant", _of_partner(partner))] if partner is not None else []
         utis = [(f"UTI of {code}", uti) for code, uti in found.utis.get(row.trade, {}).items()]
         settling = [("settlement", text) for text in _of_settlement(found, row.trade)]
-        lines = _of_trade(row, last.get(row.trade), spoke)
+        lines = _of_trade(row, last.get(row.trade), senders)
         _print_lines(console, [*lines, *meant, *outcomes.get(row.trade, ()), *utis[:FUNDS_MAX], *settling])
     if not found.trades:
         waits = any(
@@ -225,14 +225,14 @@ def _print_lines(console: Console, lines: Iterator[Line] | Sequence[Line]) -> No
     console.print(table)
 
 
-def _of_trade(row: TradeRow, result: Result | None, spoke: Container[str]) -> Iterator[Line]:
-    """Yield a trade's detail lines. spoke: the institutions that have submitted messages for it."""
+def _of_trade(row: TradeRow, result: Result | None, senders: Container[str]) -> Iterator[Line]:
+    """Yield a trade's detail lines. senders: the institutions that have submitted messages for it."""
     yield "trade", format_deal(row)
     for about, role, name, references in (
         ("broker", Role.BROKER, row.broker, row.broker_references),
         ("asset manager", Role.INVESTOR, row.investor, row.investor_references),
     ):
-        without = describe_silent_side(row, role, has_answered=name in spoke)
+        without = describe_silent_side(row, role, has_answered=name in senders)
         yield about, f"{name}: {', '.join(references) or without}"
     if result is not None and result.status is row.status:
         yield from _of_result(result, row.differing)

@@ -13,11 +13,11 @@ from scenes.trading.trades import BROKER, INVESTOR, Replica, message, submission
 from canonical.answer import answers
 from canonical.contracts import FORGET
 from canonical.contracts.facade import Half, figures_of
-from canonical.hearing import copies, without_money
 from canonical.message import AllocationInstruction, Role
 from canonical.result import Result, TradeStatus, is_settlement_detail
 from canonical.rules import Rules
 from canonical.trade import BondTerms
+from canonical.withheld_amounts import copies, without_money
 
 SALE = {"links": {"common": "T1"}, "side": "sell", "quantity": "1000", "price": "200", "currency": "USD"}
 IN_YEN = "F1 1000 commission=0 tax=0 settles=JPY:30050001 rate=USD/JPY:150.25"

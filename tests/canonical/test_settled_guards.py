@@ -168,7 +168,7 @@ def test_the_quantity_and_cash_that_have_settled(texts, tolerance, quantity, cas
 )
 def test_the_difference_within_a_tolerance_of_5(texts, recorded, difference):
     marked = [with_tolerance(received, PURCHASE, Decimal(5)) for received in answers(texts)]
-    assert (read_tolerance(marked), progress_of(PURCHASE, marked, is_taken_back=False).difference) == (
+    assert (read_tolerance(marked), progress_of(PURCHASE, marked, is_cancel_requested=False).difference) == (
         recorded,
         difference,
     )
@@ -280,7 +280,7 @@ def test_the_details_in_which_a_confirmation_differs(instructed, confirmed, faul
     },
 )
 def test_the_state_after_some_answers(texts, state, warnings):
-    progress = progress_of(PURCHASE, answers(texts), is_taken_back="request" in texts)
+    progress = progress_of(PURCHASE, answers(texts), is_cancel_requested="request" in texts)
     raised = [
         name for name in ("reinstated", "replaced", "cancellation_refused") if getattr(progress, f"is_{name}")
     ]
@@ -300,7 +300,7 @@ def test_the_state_after_some_answers(texts, state, warnings):
     },
 )
 def test_the_status_that_users_see(texts, shown):
-    status = progress_of(PURCHASE, answers(texts), is_taken_back=False).status
+    status = progress_of(PURCHASE, answers(texts), is_cancel_requested=False).status
     assert (status and status.stage) == shown
 
 
@@ -341,7 +341,7 @@ def test_the_order_of_two_reports(first, second, orders):
     ("texts", "settled", "has_moved"), [("40", 40, True), ("40 wrong", 0, True), ("40 reversal", 0, False)]
 )
 def test_a_wrong_confirmation_has_moved_something_too(texts, settled, has_moved):
-    progress = progress_of(PURCHASE, answers(texts), is_taken_back=False)
+    progress = progress_of(PURCHASE, answers(texts), is_cancel_requested=False)
     assert (progress.settled, progress.has_moved) == (settled, has_moved)
 
 
@@ -361,5 +361,5 @@ def test_the_widest_recorded_tolerance_counts():
     ],
 )
 def test_the_figures_of_a_discrepancy(text, shown):
-    [fault] = progress_of(PURCHASE, [answer(text)], is_taken_back=False).discrepancies
+    [fault] = progress_of(PURCHASE, [answer(text)], is_cancel_requested=False).discrepancies
     assert (fault.confirmed, fault.instructed) == shown

@@ -16,11 +16,11 @@ from canonical.contracts.matching.v1.lines import account_of, lines_of
 from canonical.contracts.matching.v1.records import Half, lines_key
 from canonical.contracts.matching.v4.records import unheard
 from canonical.encoding import canonical_bytes
-from canonical.hearing import Copied, copies
 from canonical.message import Confirmation, InvestorCalculation, Kind, Message, Role, whole_reference
 from canonical.result import AnyOutcome, Receipt, Rejection, Result
 from canonical.rules import Rules
 from canonical.submission import Submission
+from canonical.withheld_amounts import Copied, copies
 
 SENDERS = {Role.BROKER: BROKER, Role.INVESTOR: INVESTOR}
 ORDER = {"links": {"client_order": "O1"}}

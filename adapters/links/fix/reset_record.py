@@ -57,11 +57,11 @@ class ResetRecord:
 def read_reset_record(state_dir: Path, session: str) -> ResetRecord:
     """Read a session's record; an empty one if it has none."""
     try:
-        epoch, heard, *more = (state_dir / f"{session}.{RESET_RECORD}").read_text("ascii").split()
+        epoch, received_at, *more = (state_dir / f"{session}.{RESET_RECORD}").read_text("ascii").split()
     except FileNotFoundError:
         return ResetRecord()
     state, *numbers = more or [ResetState.AGREED]
-    return ResetRecord(epoch, int(heard), ResetState(state), *map(int, numbers))
+    return ResetRecord(epoch, int(received_at), ResetState(state), *map(int, numbers))
 
 
 def write_reset_record(state_dir: Path, session: str, record: ResetRecord) -> None:
@@ -77,6 +77,6 @@ def record_move(state_dir: Path, session: str) -> None:
     mark = state_dir / f"{session}.{STORED}"
     if (epoch := read_epoch(state_dir, session)) and mark.exists() and mark.stat().st_size:
         before = read_reset_record(state_dir, session)
-        heard = before.last_received if before.state is ResetState.LOCKED else int(mark.stat().st_mtime)
-        record = ResetRecord(epoch, heard, ResetState.AWAITED, doubted_at=before.doubted_at)
+        received_at = before.last_received if before.state is ResetState.LOCKED else int(mark.stat().st_mtime)
+        record = ResetRecord(epoch, received_at, ResetState.AWAITED, doubted_at=before.doubted_at)
         write_reset_record(state_dir, session, record)

@@ -11,7 +11,7 @@ from adapters.format import FieldError, FormatSettings, NativeMessage
 from adapters.mapping.rules.diagnostics import MappingDiagnostic
 from adapters.mapping.rules.rules import MappingFile
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
-from canonical.settlement.next_step import build_release, taking_back
+from canonical.settlement.next_step import build_cancellation, build_release
 from node.consortium.setup.profiles import SettlementProfile
 from node.pipeline.writers.instruction_writer import InstructionWriter
 from node.pipeline.writers.standard_instructions import find_reader
@@ -98,4 +98,4 @@ def _list_samples() -> Iterator[SettlementInstruction]:
             )
         )
         for one in (replace(sample, quantity_type=kind) for kind in QuantityType):
-            yield from (one, taking_back(one), build_release(one))
+            yield from (one, build_cancellation(one), build_release(one))

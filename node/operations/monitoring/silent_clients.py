@@ -65,7 +65,7 @@ class _SendingHistory:
     def __init__(self) -> None:
         self._past: dict[datetime.date, FirstMessageTimes] = {}
         self._today = datetime.date.min
-        self._spoke: set[str] = set()
+        self._senders: set[str] = set()
         self._looked_at = 0
 
     def silent_ones(
@@ -78,9 +78,9 @@ class _SendingHistory:
     ) -> Iterator[tuple[str, datetime.datetime]]:
         """Yield the clients in `names` that have sent nothing today, each with its usual deadline."""
         usual = dict(_usual(self._last_days(connection, network, clock, today)))
-        spoke = self._senders_today(connection, clock, today) if usual else frozenset[str]()
+        senders = self._senders_today(connection, clock, today) if usual else frozenset[str]()
         for name, at in usual.items():
-            if name in names - spoke:
+            if name in names - senders:
                 yield name, datetime.datetime.combine(today, at)
 
     def _last_days(
@@ -102,13 +102,13 @@ class _SendingHistory:
     ) -> frozenset[str]:
         """Return the clients that have sent something today, scanning only new arrivals."""
         if today != self._today:
-            self._today, self._spoke = today, set()
+            self._today, self._senders = today, set()
             self._looked_at = _first_id(connection, today, clock) - 1
         query = "SELECT client, MAX(id) FROM raw WHERE id > ? GROUP BY +client"
         for client, last in fetch_all(connection, declare(query, "raw"), self._looked_at):
-            self._spoke.add(client)
+            self._senders.add(client)
             self._looked_at = max(self._looked_at, last)
-        return frozenset(self._spoke)
+        return frozenset(self._senders)
 
 
 def _build_alarms(clock: TradingClock, silent: dict[str, datetime.datetime]) -> dict[str, CodedText]:

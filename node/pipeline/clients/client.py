@@ -42,7 +42,7 @@ from canonical.answer import Answer, AnswerStatus, with_plain_id
 from canonical.contracts.facade import account_key
 from canonical.derived_references import is_own_reference
 from canonical.encoding import digest
-from canonical.message import Cancellation, Confirmation, Kind, Message, Role, Said
+from canonical.message import BaseMessage, Cancellation, Confirmation, Kind, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.result import Difference
 from canonical.settlement.annotations import list_parts
@@ -569,9 +569,9 @@ class Client:
             beside["@echo"] = undate_echo(extra["@echo"])
         messages: list[NativeMessage] = []
         on_ledger, value = value, self.guests.reveal(value, self.institution.lei)
-        value = undate_copy(value, is_own=self.is_for_staff) if isinstance(value, Said) else value
-        shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
-        if self.format.lacks_price_type and isinstance(shown, Said):
+        value = undate_copy(value, is_own=self.is_for_staff) if isinstance(value, BaseMessage) else value
+        shown = prepare_copy(self.format.kind, value) if isinstance(value, BaseMessage) else value
+        if self.format.lacks_price_type and isinstance(shown, BaseMessage):
             shown = unmark_units(shown, self._state.now if self._state else self._network)
             beside[NO_PRICE_TYPE] = not self.format.takes_price_type
         tree = with_stated_values(self.format.kind, shown.model_dump(mode="python", exclude_none=True))

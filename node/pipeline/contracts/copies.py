@@ -18,10 +18,10 @@ from canonical.contracts.facade import (
     read_drafts,
 )
 from canonical.contracts.state import Decision, View
-from canonical.hearing import Copied, copies, unheard_of
 from canonical.message import Affirmation, Cancellation, ChangeResponse, Message, Role
 from canonical.result import Result, TradeStatus
 from canonical.submission import Submission
+from canonical.withheld_amounts import Copied, copies, find_withheld
 from node.core.store import decrypted_table
 from node.pipeline.contracts.ended_messages import STATEMENTS, EndedMessages, cite_latest
 from node.pipeline.history.by_reference import pair_key
@@ -50,7 +50,7 @@ def find_released_copies(
         return kept[key] if key in kept else view(key)
 
     source_messages = partial(_source_messages, connection, submission.messages[0])
-    return list(copies(view, decision, submission, source_messages)), partial(unheard_of, before)
+    return list(copies(view, decision, submission, source_messages)), partial(find_withheld, before)
 
 
 def pair_with_changes(

@@ -9,9 +9,9 @@ from canonical.answer import Answer, Finality, answers
 from canonical.contracts.facade import Alone, WholeView
 from canonical.contracts.state import Working
 from canonical.finality import with_finality
-from canonical.hearing import unheard_of
 from canonical.message import Role
 from canonical.result import AnyOutcome, Result, TradeStatus
+from canonical.withheld_amounts import find_withheld
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.core.store import instruction_table
@@ -119,7 +119,7 @@ class OutcomeReporter:
     ) -> None:
         view, network = partial(self._records.get, connection), self._network_state.id.hex()
         again = build_resend_answer(connection, view, outcome, network) if is_new else None
-        outcome, waited = with_open_change(view, outcome), partial(unheard_of, view)
+        outcome, waited = with_open_change(view, outcome), partial(find_withheld, view)
         parts = find_partial_messages(connection, outcome, to.role) if isinstance(outcome, Result) else {}
         plain = answers(outcome, to.role, parts, find_uti_scope(connection, network, outcome))
         correct = partial(correct_answer, connection, self._instructing.conflicts, outcome)

@@ -242,7 +242,7 @@ def _first_id(sent: SentDelivery) -> str:
 
 
 def _list_forms(messages: Sequence[Message]) -> Iterator[Message]:
-    """Yield the forms in which messages may have been copied: see canonical.hearing."""
+    """Yield the forms in which messages may have been copied: see canonical.withheld_amounts."""
     for message in messages:
         forms = [message]
         if isinstance(message, Confirmation | InvestorCalculation):

@@ -10,7 +10,6 @@ import structlog
 from adapters.mapping.converters.short_references import PARTS_MAX, lookup_digest
 from canonical.contracts.facade import Feature, clear_part_caches, find_due_rematch, has_feature
 from canonical.contracts.state import Decision, View
-from canonical.hearing import Copied
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import (
     NODE_KINDS,
@@ -25,6 +24,7 @@ from canonical.message import (
 from canonical.rules.versions import RulesOn
 from canonical.settlement.annotations import list_parts
 from canonical.submission import Submission
+from canonical.withheld_amounts import Copied
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, journal_table, outcome_table

@@ -22,10 +22,10 @@ from canonical.contracts.facade import (
 )
 from canonical.contracts.state import View
 from canonical.encoding import digest
-from canonical.hearing import waits
 from canonical.message import Kind, Message, Role
 from canonical.result import Result
 from canonical.settlement.annotations import list_parts
+from canonical.withheld_amounts import has_withheld_amounts
 from node.core.store import decrypted_table, delivery_table
 from node.pipeline.clients.client import Client
 from node.pipeline.history.by_reference import has_same_parties, pair_key
@@ -241,7 +241,9 @@ class ClientHoldings:
 
     def is_disclosed(self, message: Stating) -> bool:
         """Return whether the client may see all of a message. A retry knows only the present state."""
-        return not any(map(self.waited(message), list_accounts(message))) and not waits(self.view, message)
+        return not any(map(self.waited(message), list_accounts(message))) and not has_withheld_amounts(
+            self.view, message
+        )
 
     def list_forms(self, reference: str, mapping: str) -> list[Stating]:
         """List the messages under a reference that one mapping writes, as an allocation and its figures."""

@@ -20,9 +20,9 @@ from canonical.contracts.facade import (
     Stating,
     account_key,
 )
-from canonical.hearing import WithMoney
 from canonical.message import Cancellation, Kind, Message, part_reference, whole_reference
 from canonical.settlement.annotations import list_parts
+from canonical.withheld_amounts import WithMoney
 from node.pipeline.clients.client import Client
 from node.pipeline.history.held_copies import JOINED_MAX, CopyRecords, generate_name
 from node.pipeline.history.withdrawal_copies import index_made_up, index_withdrawals

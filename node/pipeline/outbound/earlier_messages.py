@@ -71,7 +71,7 @@ def _messages(
     for source in answer.to:
         for message in _source_messages(connection, lei, source):
             if isinstance(message, Cancellation):
-                for taken in _taken_back(connection, lei, message, answer):
+                for taken in _iter_cancelled(connection, lei, message, answer):
                     yield taken, message.account
             else:
                 yield message, None
@@ -84,7 +84,7 @@ def _source_messages(connection: sqlite3.Connection, lei: str, source: Source) -
                 yield message
 
 
-def _taken_back(
+def _iter_cancelled(
     connection: sqlite3.Connection, lei: str, by: Cancellation, answer: Answer
 ) -> Iterator[Message]:
     """Yield the messages that `by` cancels, unless the same outcome answers them directly."""

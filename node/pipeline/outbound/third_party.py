@@ -14,7 +14,7 @@ from functools import partial
 from itertools import groupby
 
 from canonical.amounts import total
-from canonical.answer import Answer, answers, overheard
+from canonical.answer import Answer, answers, build_drop_copy
 from canonical.capacities import narrow_to_fund
 from canonical.diagnosis.cause import Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
@@ -104,7 +104,7 @@ def filter_for_third_party(
 
 def build_third_party_answer(copy_scope: DropCopyScope, known: Result, network: str = "") -> Answer:
     """Build a third party's answer from the already filtered result `known`. network: id, for UTIs."""
-    answer = overheard(known, copy_scope.role, network)
+    answer = build_drop_copy(known, copy_scope.role, network)
     return answer.model_copy(update={"to": tuple(redact_source(copy_scope, source) for source in answer.to)})
 
 

@@ -181,7 +181,7 @@ class EffectLog:
         for trade, (after, result) in self._agreements.items():
             funds = load_instructions(self._connection, lei, trade).values()
             for one in chain.from_iterable(funds):
-                if one.progress.has_moved and (one.is_taken_back or one.standing is Standing.KEPT):
+                if one.progress.has_moved and (one.is_cancel_requested or one.standing is Standing.KEPT):
                     moved: Mapping[str, object] = (
                         {"reasons": build_fund_status(self._connection, [one]).why}
                         if one.progress.discrepancies  # such a confirmation is not counted

@@ -66,7 +66,9 @@ class PendingLine:
         assert page.as_of is not None, "a page without a date is rejected"
         self._records, self._record, self._answers = records, record, answers
         self._as_of, self._is_whole, self._zone = page.as_of, page.is_whole, zone
-        self._replay = partial(progress_of, record.instruction, is_taken_back=record.is_taken_back)
+        self._replay = partial(
+            progress_of, record.instruction, is_cancel_requested=record.is_cancel_requested
+        )
 
     def take(self, line: CustodianAnswer) -> CustodianAnswer | None:
         """Record the line, and return the answer for the ledger; None if the line changes nothing."""

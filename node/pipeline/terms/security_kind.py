@@ -15,7 +15,7 @@ from adapters.mapping.reader.price_units import PERCENT, PRICE_BY, stated_minor_
 from adapters.mapping.rules.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
 from adapters.messages import CodedText
 from canonical.amounts import Price
-from canonical.message import Message, Said
+from canonical.message import BaseMessage, Message
 from canonical.problems import Problem, Rule
 from canonical.settlement.quantity_type import FACE_PRICE_MAX, KindStatement
 from canonical.trade import Terms
@@ -175,7 +175,7 @@ def mark_units(
     return tuple(map(mark, messages))
 
 
-def unmark_units(message: Said, network: Network) -> Said:
+def unmark_units(message: BaseMessage, network: Network) -> BaseMessage:
     """Undo `mark_units`. A known bond that is counted by the piece keeps its mark."""
     terms: Terms | None = getattr(message, "terms", None)
     if (

@@ -14,12 +14,12 @@ from canonical.contracts.facade import (
     link_in,
     links_of,
 )
-from canonical.hearing import waits
 from canonical.identifiers import Link
 from canonical.message import Message, Role
 from canonical.result import Source
 from canonical.submission import Submission
 from canonical.trade import FundFigures, Terms
+from canonical.withheld_amounts import has_withheld_amounts
 from node.core.store import decrypted_table
 from node.pipeline.history.drafts import find_draft, list_drafts
 from node.pipeline.history.sides import (
@@ -91,7 +91,7 @@ def list_requested_dates(connection: sqlite3.Connection, trade: str) -> list[dat
 
 def is_withheld(connection: sqlite3.Connection, message: Message) -> bool:
     """Return whether a message's figures wait until the counterparty has sent its own."""
-    return waits(open_state(connection), message)
+    return has_withheld_amounts(open_state(connection), message)
 
 
 def list_cancelled_funds(

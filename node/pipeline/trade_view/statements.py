@@ -12,11 +12,11 @@ from canonical.contracts.facade import (
     unheard,
     without_internals,
 )
-from canonical.hearing import without_money
 from canonical.identifiers import FundAccount
 from canonical.message import Role
 from canonical.result import Source
 from canonical.trade import Allocation, FundFigures, Terms
+from canonical.withheld_amounts import without_money
 from node.core.base.output_model import OutputModel
 from node.pipeline.history.sides import iter_fund_lines, load_side, open_state
 from node.pipeline.trade_view.trade_summary import TradeView

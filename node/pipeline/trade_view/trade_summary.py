@@ -70,7 +70,7 @@ class TradeSummary:
     price: Decimal | None
     currency: str | None
     status: TradeStatus
-    spoke: frozenset[Role]  # the sides that have sent something
+    senders: frozenset[Role]  # the sides that have sent something
     opened: int  # ledger position of the first message; of the last result where the trade is cancelled
     changed: int | None  # ledger position of the last result
     funds_matched: int
@@ -262,7 +262,7 @@ def _summarize(
         bond=terms.bond,
         market_country=terms.market_country,
         status=progress.status,
-        spoke=frozenset([author for author, _, _ in authored]),
+        senders=frozenset([author for author, _, _ in authored]),
         opened=opened,
         changed=progress.changed,
         funds_matched=progress.funds_matched,

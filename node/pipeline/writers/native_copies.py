@@ -13,7 +13,7 @@ from adapters.mapping.standards.capacities import has_capacity, write_capacity
 from adapters.mapping.standards.stated_conditions import SHORT_SALES
 from canonical.amounts import FeeKind, plain
 from canonical.identifiers import REMARK_CHARACTERS_MAX
-from canonical.message import Confirmation, Said
+from canonical.message import BaseMessage, Confirmation
 from canonical.settlement.annotations import (
     AnnotationKind,
     list_parts,
@@ -43,12 +43,12 @@ _PRICE_DIGITS_MAX: Final = {
 }
 
 
-def prepare_copy(kind: str, message: Said) -> Said:
+def prepare_copy(kind: str, message: BaseMessage) -> BaseMessage:
     """Give a message the remarks that its copy shows. kind: of the format."""
     return with_conditions_in_remarks(kind, _with_disclosed_in_remarks(without_annotations(message)))
 
 
-def _with_disclosed_in_remarks(message: Said) -> Said:
+def _with_disclosed_in_remarks(message: BaseMessage) -> BaseMessage:
     """Name the charges that are part of price or commission. In a fee's field they would count twice."""
     funds = (one for one in list_parts(message) if isinstance(one, FundFigures))
     fees = [(fund.account.code, fee) for fund in funds for fee in fund.disclosed or ()]
@@ -68,17 +68,17 @@ def adjust_written(kind: str, value: object, written: list[NativeMessage]) -> li
     """Adjust the messages that were written for a copy or an instruction."""
     if isinstance(value, SettlementInstruction):
         return [complete_instruction(kind, value, direct_credits(value, one)) for one in written]
-    return adjust_copies(kind, value, written) if isinstance(value, Said) else written
+    return adjust_copies(kind, value, written) if isinstance(value, BaseMessage) else written
 
 
-def adjust_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> list[NativeMessage]:
+def adjust_copies(kind: str, message: BaseMessage, copies: Sequence[NativeMessage]) -> list[NativeMessage]:
     """Add chains, conditions and capacity, and round a price that is too long. kind: of the format."""
     completed = _adjust_funds(kind, message, complete_copies(kind, message, copies))
     marked = _mark_short_sale(kind, message, [_mark_details(message, one) for one in completed])
     return [_round_price(kind, one) for one in _number_only_fund(message, marked)]
 
 
-def _number_only_fund(message: Said, copies: list[NativeMessage]) -> list[NativeMessage]:
+def _number_only_fund(message: BaseMessage, copies: list[NativeMessage]) -> list[NativeMessage]:
     """Number the setr.027 of a block's only fund, which would otherwise have the block's TxId."""
     path = parse_path("Id/TxId")
     confirmations = (copy for copy in copies if copy.message.startswith(_CONFIRMATION))
@@ -94,7 +94,9 @@ def _number_only_fund(message: Said, copies: list[NativeMessage]) -> list[Native
     return copies
 
 
-def _adjust_funds(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:
+def _adjust_funds(
+    kind: str, message: BaseMessage, copies: Sequence[NativeMessage]
+) -> Sequence[NativeMessage]:
     """State each fund's capacity, and leave out a consumption tax of zero beside another tax."""
     funds = [one for one in list_parts(message) if isinstance(one, FundFigures)]
     confirmed = message if isinstance(message, Confirmation) and has_capacity(message) else None
@@ -126,7 +128,7 @@ def _drop_consumption_tax(level: Tree) -> None:
             amounts.pop("CsmptnTax", None)
 
 
-def _mark_details(message: Said, copy: NativeMessage) -> NativeMessage:
+def _mark_details(message: BaseMessage, copy: NativeMessage) -> NativeMessage:
     """Say that a FIX account has full settlement details: without 780, its receiver uses its defaults.
 
     A 780 that holds the instructions, such as "phone for instructions", stays as its sender stated it.
@@ -141,7 +143,7 @@ def _mark_details(message: Said, copy: NativeMessage) -> NativeMessage:
     return copy if marked == list(accounts) else replace(copy, fields={**copy.fields, "78": marked})
 
 
-def _mark_short_sale(kind: str, message: Said, copies: list[NativeMessage]) -> list[NativeMessage]:
+def _mark_short_sale(kind: str, message: BaseMessage, copies: list[NativeMessage]) -> list[NativeMessage]:
     place, codes = SHORT_SALES.get(kind, ("", {}))
     stated = {
         one.conditions.short_sale if one and one.conditions else None for one in list_settlements(message)

@@ -21,7 +21,7 @@ from adapters.mapping.standards.written_chain import (
 from canonical.chain import ChainParty
 from canonical.contracts.facade import Stating
 from canonical.identifiers import REMARK_CHARACTERS_MAX
-from canonical.message import ExecutionNotice, Message, Role, Said
+from canonical.message import BaseMessage, ExecutionNotice, Message, Role
 from canonical.settlement.annotations import list_parts, list_settlements
 from canonical.settlement.conditions import list_conditions
 from canonical.settlement.instruction import Movement, SettlementInstruction
@@ -34,7 +34,7 @@ _INSTRUCTIONS: Final = ("MT541", "MT543", "sese.023")
 _TRADES: Final = ("MT513", "MT514", "MT515", "MT518", "setr.027")
 _BLOCKING: Final = ("do_not_instruct", "hold")  # in its field, a receiver would take one for its own
 _ACCOUNT: Final = re.compile(r"[A-Za-z0-9/?:().,'+ -]{1,35}")
-_Message = TypeVar("_Message", bound=Said)
+_Message = TypeVar("_Message", bound=BaseMessage)
 
 
 def is_standard_instruction(native: NativeMessage) -> bool:
@@ -79,7 +79,9 @@ def find_credit_direction(instruction: SettlementInstruction) -> str | None:
     return "CRDT" if instruction.role is Role.INVESTOR else "DBIT"
 
 
-def complete_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:
+def complete_copies(
+    kind: str, message: BaseMessage, copies: Sequence[NativeMessage]
+) -> Sequence[NativeMessage]:
     """Add each fund's chains and conditions to the copies of a message. kind: of the format."""
     if kind not in PARTY_READERS or not isinstance(message, Stating) or not has_chains_or_conditions(message):
         return copies

@@ -105,7 +105,7 @@ class TradeLineReader:
                 trade.id,
                 TradeLineState.OPEN,
                 since,
-                is_expected=role in trade.spoke and bool(one.quantity),
+                is_expected=role in trade.senders and bool(one.quantity),
             )
             for one in rows
         ]

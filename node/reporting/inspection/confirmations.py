@@ -198,7 +198,7 @@ def _find_sent(
         row = instruction_table.find_row(connection, record.instruction.reference)
         if row is None or (until is not None and row.position >= until):
             continue
-        is_cancelled = record.is_taken_back and (until is None or row.latest < until)
+        is_cancelled = record.is_cancel_requested and (until is None or row.latest < until)
         is_dead = is_cancelled or record.standing is Standing.REFUSED
         differs = set(list_changes(due, record.instruction)) - {"parties"}  # SSIs complete those
         return record.instruction if was_sent(connection, record) and not (is_dead or differs) else None

@@ -28,7 +28,7 @@ _TABLES = (
     "CREATE TEMP TABLE unmatched (half TEXT, grp INTEGER, fund INTEGER)",
 )
 _NAMES = ("half", "amended", "parting", "unmatched")
-_SPOKE = {
+_NOTE_SENDER = {
     Role.BROKER: "INSERT INTO half (half, grp, broker) VALUES (?, ?, ?) ON CONFLICT (half) DO UPDATE SET"
     " grp = COALESCE(excluded.grp, grp), broker = COALESCE(broker, excluded.broker)",
     Role.INVESTOR: "INSERT INTO half (half, grp, investor) VALUES (?, ?, ?) ON CONFLICT (half) DO UPDATE SET"
@@ -104,7 +104,7 @@ class HalfTables:
 
     def record_message(self, half: str, group: int | None, author: Role, position: int) -> None:
         """Record a side's message for a half. group: None if the message has no trade date."""
-        self._connection.execute(_SPOKE[author], (half, group, position))
+        self._connection.execute(_NOTE_SENDER[author], (half, group, position))
 
     def find_group(self, half: str) -> int | None:
         """Return the number of the tally in which a half is counted, or None."""

@@ -24,7 +24,7 @@ from node.reporting.trade_index.trades import IndexedTrade
 
 _SIDES = {side.value: side for side in Side}  # calls of an Enum would take a third of a long list's time
 _STATUSES = {status.value: status for status in TradeStatus}
-_SPOKE = {
+_SENDERS = {
     roles: frozenset(map(Role, roles))
     for roles in ((), *((role.value,) for role in Role), *permutations(role.value for role in Role))
 }
@@ -61,7 +61,7 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
     number, name, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts = (
         row
     )
-    side, quantity, price, currency, amount, spoke, since, matched, funds, ours, theirs, *rest = from_json(
+    side, quantity, price, currency, amount, senders, since, matched, funds, ours, theirs, *rest = from_json(
         facts
     )
     rejected_by, country, *bond = rest
@@ -79,7 +79,7 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
         currency=currency,
         amount=Decimal(amount) if amount is not None else None,
         status=_STATUSES[status],
-        spoke=_SPOKE[tuple(spoke)],
+        senders=_SENDERS[tuple(senders)],
         opened=number // PLACES,
         changed=changed,
         since=from_microseconds(since),

@@ -248,7 +248,7 @@ def _facts(view: SideView, since: int) -> list[Any]:
     trade = view.summary
     quantity, price = (plain(one) if one is not None else None for one in (trade.quantity, trade.price))
     return [
-        *(trade.side, quantity, price, trade.currency, view.amount, sorted(trade.spoke), since),
+        *(trade.side, quantity, price, trade.currency, view.amount, sorted(trade.senders), since),
         *(trade.funds_matched, trade.funds_total, trade.broker_references, trade.investor_references),
         *(trade.rejected_by, trade.market_country),
         *([trade.bond.model_dump(mode="json", exclude_none=True)] if trade.bond is not None else []),

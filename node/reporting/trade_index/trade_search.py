@@ -74,7 +74,7 @@ _IS_REJECTED = """
     status <> 'MISM' OR (json_extract(shown.facts, '$[11]')
         = CASE relationship.broker WHEN ? THEN 'broker' ELSE 'investor' END) IN (?, ?)
 """
-_HAS_SPOKEN = """
+_HAS_SENT = """
     status <> 'NMAT' OR ? = (json_extract(shown.facts, '$[5]')
         LIKE CASE relationship.broker WHEN ? THEN '%"broker"%' ELSE '%"investor"%' END)
 """
@@ -171,7 +171,7 @@ class SearchSql:
         if asked.rejected:
             self._add(_IS_REJECTED, institution, asked.rejected[0], asked.rejected[-1])
         if asked.is_silent is not None:
-            self._add(_HAS_SPOKEN, not asked.is_silent, institution)
+            self._add(_HAS_SENT, not asked.is_silent, institution)
         if self._letters and (self._is_by_price or (asked.has_row_filters and self._are_common())):
             self._letters = []  # the other conditions are faster without trigrams
 

@@ -95,7 +95,7 @@ def choose_next_step(
         return _answering(now, consents=consents)
     if not now.client_messages:
         return (
-            _taking_back(now, BACK, "the counterparty follows your cancellation")
+            _build_cancellation_step(now, BACK, "the counterparty follows your cancellation")
             if now.own_messages
             else None
         )
@@ -110,7 +110,7 @@ def choose_next_step(
     if now.status not in _OPEN:
         return None
     if turn is PracticeOutcome.WITHDRAWN:
-        return _taking_back(now, ASK, "the counterparty withdraws its message")
+        return _build_cancellation_step(now, ASK, "the counterparty withdraws its message")
     if REST not in taken and all(not isinstance(one, _MONEY) for one in now.own_messages):
         is_refused = turn is PracticeOutcome.REFUSED and not now.answers_last
         return None if is_refused else _rest(now, turn)
@@ -239,14 +239,14 @@ def _request_change(now: PracticeSituation, turn: PracticeOutcome) -> PracticeSt
     client_messages, own = ClientMessages(now.client_messages), now.own_messages[0].reference
     saying = ReplyBuilder(now.role, client_messages, derive_reference(now.trade, ASK))
     if turn is PracticeOutcome.CANCELLED:
-        return _taking_back(now, ASK, "the counterparty asks you to cancel the trade")
+        return _build_cancellation_step(now, ASK, "the counterparty asks you to cancel the trade")
     changed = saying.whole(
         shift_commission(copy_client_figures(client_messages), client_messages.terms.side), replaces=own
     )
     return _step(ASK, changed, f"the counterparty asks you to amend the trade to {_off(client_messages)}")
 
 
-def _taking_back(now: PracticeSituation, name: str, description: str) -> PracticeStep:
+def _build_cancellation_step(now: PracticeSituation, name: str, description: str) -> PracticeStep:
     own = now.own_messages[0]
     reference = derive_reference(now.trade, f"{name}-{own.reference}")
     return _step(name, (_cancelling(own, reference),), description)

@@ -32,7 +32,7 @@ def collect_trades(trades: Iterable[IndexedTrade], role: Role) -> RecentTrades:
     """Collect the trades that the firm has reported itself, and that are not cancelled."""
     found = defaultdict[str, list[IndexedTrade]](list)
     for trade in trades:
-        if trade.isin and role in trade.spoke and trade.status not in ("CANC", "CANA"):
+        if trade.isin and role in trade.senders and trade.status not in ("CANC", "CANA"):
             found[trade.isin].append(trade)
     return found
 

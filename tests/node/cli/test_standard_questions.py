@@ -14,7 +14,7 @@ from scenes.nodes.running_node import yakujo
 
 from canonical.conditions import Conditions
 from canonical.settlement.instruction import Movement
-from canonical.settlement.next_step import build_release, taking_back
+from canonical.settlement.next_step import build_cancellation, build_release
 from canonical.trade import SettlementSide
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.settings import load_client_settings
@@ -101,7 +101,7 @@ def test_a_custodian_gets_its_receiver_and_only_a_missing_place_of_trade(answers
             assert address in raw
             assert (b"sese.023.001.13" in raw) is ("version" in answers)
     held = replace(instruction(Movement.RECEIVE), own=ITSELF, conditions=Conditions(hold=True))
-    for one in (build_release(held), taking_back(held)):
+    for one in (build_release(held), build_cancellation(held)):
         [raw] = custodian.instruct(one)
         assert address in raw
     [raw] = custodian.instruct(replace(held, own=replace(ITSELF, agent="CUSTJPJT")))

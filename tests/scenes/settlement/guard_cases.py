@@ -27,7 +27,7 @@ from canonical.result import Awaited, Result, Waiting
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, SettledPart, Stage
 from canonical.settlement.disclosed_ssis import DisclosedSsi, name_fund
 from canonical.settlement.markers import Marker, as_repairable
-from canonical.settlement.next_step import build_release, taking_back
+from canonical.settlement.next_step import build_cancellation, build_release
 from canonical.settlement.participants import build_side
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.encryption.cipher import SECRET_BYTES, DaySecret
@@ -314,7 +314,7 @@ class TradeCase:
     @cached_property
     def cancel(self):
         """The instruction's cancellation."""
-        return taking_back(self.new)
+        return build_cancellation(self.new)
 
     @cached_property
     def release(self):
@@ -460,7 +460,7 @@ def _mark_cancelling(case: TradeCase) -> None:
 
 def _add_replacement(case: TradeCase) -> None:
     second = replace(case.new, reference="YSECOND000000002")
-    content = (canonical_bytes(second).decode(), "instructed", taking_back(second).reference)
+    content = (canonical_bytes(second).decode(), "instructed", build_cancellation(second).reference)
     names = (second.reference, INVESTOR, case.trade, case.key, case.result.position)
     instruction_table.insert_next(case.store, (*names, *content))
 

@@ -2,8 +2,8 @@
 
 Otherwise an independent calculation could not be told from a copy. Withheld amounts cannot be affirmed.
 Quantity and price are never withheld, since the calculation needs them. The matching records who has stated
-what, and all readers consult `canonical.hearing`: nodes that decided alone could disagree on an affirmation
-of unseen figures.
+what, and all readers consult `canonical.withheld_amounts`: nodes that decided alone could disagree on an
+affirmation of unseen figures.
 
 Encrypting the amounts would prevent their comparison, and a lost key would lose the trade. So a provider can
 read what its client may not know yet, and is bound only by contract.

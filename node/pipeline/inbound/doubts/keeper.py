@@ -147,7 +147,7 @@ class DoubtKeeper:
         self._behind = list[tuple[DoubtRecord, PlacedStance]]()  # a change would end what stood before it
         self._resumed, self._raised, self._rejected = dict[str, None](), set[str](), set[str]()
         # A third party does not speak for the firm. A note without a delegation would never leave.
-        self._is_heard = not client.settings.drop_copy and parser.speaks_for(self._lei)
+        self._speaks_for_firm = not client.settings.drop_copy and parser.speaks_for(self._lei)
 
     def take_reply(
         self,
@@ -202,7 +202,9 @@ class DoubtKeeper:
             part.source, get_reference(part), f"part {part.source}", stances, kind=StanceKind.CORRECTS
         )
         with suppress(ArchivedDayError):
-            held = place_citations(self._connection, self._client, stated).held if self._is_heard else []
+            held = (
+                place_citations(self._connection, self._client, stated).held if self._speaks_for_firm else []
+            )
             # An agreed trade has nearly always left, and a replaced one is cited only by a resend.
             if held := [one for one in held if self._firm.scopes.is_open(one)]:
                 self._hold(self._open(stated, DoubtState.OPEN, [], is_scoped=False), held)
@@ -252,7 +254,7 @@ class DoubtKeeper:
         if ready.is_resend:
             return
         with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
-            if not self._is_heard:
+            if not self._speaks_for_firm:
                 self._take_trust_bank(ready)
             elif self._will_be_rejected(ready, is_reused=is_reused):
                 reply = reject_valid_message(self._client, ready, UNAPPLIED)
@@ -269,7 +271,7 @@ class DoubtKeeper:
         first = ready.submission.messages[0]
         if (
             ready.is_resend
-            or not (self._is_heard and self._firm.has_doubts)
+            or not (self._speaks_for_firm and self._firm.has_doubts)
             or read_acceptance(first) in _DECISIONS
         ):
             return
@@ -303,7 +305,7 @@ class DoubtKeeper:
 
     def _raise(self, stated: UnappliedTrade, state: DoubtState, arrival: int | None) -> bool:
         """Record a doubt, and hold what it cites or may mean. Return whether it cites anything."""
-        if not self._is_heard:
+        if not self._speaks_for_firm:
             return False
         with suppress(ArchivedDayError):  # the trades of an archived day are settled or cancelled
             stated = self._date_content(stated)

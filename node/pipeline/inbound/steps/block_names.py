@@ -98,7 +98,7 @@ def _lacks_funds(
     connection: sqlite3.Connection, submission: Submission, half: Half, accounts: set[str]
 ) -> bool:
     stated = _accounts_of_side(connection, half)
-    if accounts.isdisjoint(stated) and _has_taken_back(connection, pair_key(submission.messages[0]), half):
+    if accounts.isdisjoint(stated) and _has_cancellation(connection, pair_key(submission.messages[0]), half):
         return True
     # A fund stays in its side until its cancellation takes effect.
     changes = _list_changes(connection, submission, half)
@@ -132,7 +132,7 @@ def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
     return {line.account for source in sources for line in iter_fund_lines(connection, half, source)}
 
 
-def _has_taken_back(connection: sqlite3.Connection, between: str, half: Half) -> bool:
+def _has_cancellation(connection: sqlite3.Connection, between: str, half: Half) -> bool:
     mentions = (place.partition("/") for place in half.mentions)
     names = (name for role, _, name in mentions if role == half.role)
     found = (

@@ -97,7 +97,7 @@ def withhold_replacement(
 
 
 def _is_unchanged(due: SettlementInstruction | None, last: InstructionRecord) -> bool:
-    return due is not None and not last.is_taken_back and not list_changes(due, last.instruction)
+    return due is not None and not last.is_cancel_requested and not list_changes(due, last.instruction)
 
 
 def _list_unrequested_changes(
@@ -108,7 +108,7 @@ def _list_unrequested_changes(
     upto: int,
 ) -> tuple[str, ...]:
     """List the fields that differ although the parties have not changed the trade since the upgrade."""
-    if due is None or last.is_taken_back or last.standing is Standing.CANCELLED:
+    if due is None or last.is_cancel_requested or last.standing is Standing.CANCELLED:
         return ()
     record, changes = load_agreed(connection, result), list_changes(due, last.instruction)
     is_restated = changes == ("parties",) and result.position > upto  # details change without a revision

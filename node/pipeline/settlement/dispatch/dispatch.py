@@ -19,7 +19,7 @@ from canonical.release.finding import Finding
 from canonical.release.parties import find_stated_custodian
 from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
-from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.next_step import Standing, build_cancellation
 from canonical.settlement.participants import build_side
 from canonical.settlement.quantity_type import KindDoubt, decide_quantity_type
 from node.consortium.network_state.state import NetworkState
@@ -235,7 +235,7 @@ class InstructionDispatcher:
         if self._deliveries.is_restoring():
             clear_hold(connection, reference)  # the ledger has any withdrawal
         else:
-            remove_due(connection, taking_back(record.instruction).reference)
+            remove_due(connection, build_cancellation(record.instruction).reference)
             withdraw_unsent(connection, record.institution, reference)
 
     def take_over(self, connection: sqlite3.Connection, due: DueMessage) -> None:
@@ -284,7 +284,7 @@ class InstructionDispatcher:
     ) -> None:
         """Send, withdraw or hold a new instruction that is due. may_be_known: see `send`."""
         # The trade has changed before the instruction left, so the custodian needs neither message.
-        if stored.is_taken_back and not may_be_known:
+        if stored.is_cancel_requested and not may_be_known:
             self.withdraw(connection, stored)
             return
         # Until its settlement date it is sent, as a possible duplicate if it may have left before.

@@ -333,6 +333,6 @@ def _differs(stored: InstructionRecord, record: DispatchRecord) -> bool:
     return (
         record.upto is not None
         or (stored.standing is Standing.INCOMPLETE) != (row.standing == Standing.INCOMPLETE)
-        or (is_cancelled and not stored.is_taken_back)
+        or (is_cancelled and not stored.is_cancel_requested)
         or bool(list_changes(stored.instruction, SettlementInstruction.model_validate_json(row.content)))
     )

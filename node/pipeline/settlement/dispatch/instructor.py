@@ -19,7 +19,7 @@ from canonical.result import Result
 from canonical.settlement.identifiers import cancellation_reference, instruction_reference
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import State
-from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.next_step import Standing, build_cancellation
 from canonical.settlement.plan import Action, Step, plan
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
@@ -505,7 +505,7 @@ def store_instruction(connection: sqlite3.Connection, lei: str, handover: Handov
         handover.position,
         canonical_bytes(one).decode(),
         handover.standing.value,
-        taking_back(one).reference,
+        build_cancellation(one).reference,
     )
     own, other = one.owner.lei or "", one.counterparty.lei or ""
     trade = find_stored_id(

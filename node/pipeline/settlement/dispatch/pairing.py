@@ -65,7 +65,9 @@ def apply_pairing(connection: sqlite3.Connection, author: str, record: DispatchR
     instruction_table.rename(connection, record.reference, known_as, content)
     state = DispatchState(lei, author, recipients, (Function.NEW.value, PAIRED))
     instruction_table.set_dispatch(connection, known_as, state)
-    if stored.is_taken_back:  # the trade has changed since the comparison, and nobody has told the custodian
+    if (
+        stored.is_cancel_requested
+    ):  # the trade has changed since the comparison, and nobody has told the custodian
         instruction_table.set_standing(connection, known_as, Standing.CANCELLING.value)
         add_due(connection, DueMessage(cancellation_reference(known_as), known_as, lei, author))
     return stored.trade

@@ -171,7 +171,9 @@ def _reverse(connection: sqlite3.Connection, record: InstructionRecord) -> Itera
     for number, one in enumerate(record.answers, first_number):
         if one.settled is not None and not one.takes_back and before.has_moved:
             reversal = replace(one, reference=name_reversal(reference, number), takes_back=True)
-            after = progress_of(record.instruction, (*answers, reversal), is_taken_back=record.is_taken_back)
+            after = progress_of(
+                record.instruction, (*answers, reversal), is_cancel_requested=record.is_cancel_requested
+            )
             if after.settled < before.settled or len(after.discrepancies) < len(before.discrepancies):
                 answers.append(reversal)
                 before = after

@@ -22,7 +22,7 @@ from pydantic import TypeAdapter
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import Function, SettlementInstruction
-from canonical.settlement.next_step import Standing, build_release, taking_back
+from canonical.settlement.next_step import Standing, build_cancellation, build_release
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.core.store.delivery_table import DispatchedRow
 from node.core.store.instruction_table import InstructionRow
@@ -38,7 +38,7 @@ from node.pipeline.settlement.records.records import InstructionRecord
 MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementInstruction]]] = {
     Function.NEW: lambda instruction: instruction,
     Function.RELEASE: build_release,
-    Function.CANCEL: taking_back,
+    Function.CANCEL: build_cancellation,
 }
 """Builds each message that a custodian can get about an instruction, in the order of sending."""
 DELIVERED: Final = "delivered"

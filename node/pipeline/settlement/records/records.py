@@ -62,7 +62,7 @@ class InstructionRecord:
     trade: str
     instruction: SettlementInstruction
     answers: tuple[CustodianAnswer, ...]
-    is_taken_back: bool
+    is_cancel_requested: bool
     progress: Progress
     standing: Standing
     hold: InstructionHold | None
@@ -166,23 +166,23 @@ def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> 
 
 def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> InstructionRecord:
     """Build an instruction's record from its row of `_COLUMNS` and its custodian's responses."""
-    key, lei, trade, text, stored, was_taken_back, held, number = row
+    key, lei, trade, text, stored, was_cancel_requested, held, number = row
     instruction, standing = SettlementInstruction.model_validate_json(text), Standing(stored)
-    is_taken_back = bool(was_taken_back) or standing is Standing.CANCELLING
+    is_cancel_requested = bool(was_cancel_requested) or standing is Standing.CANCELLING
     responses = load_responses(connection, lei, instruction.reference)
     answers = _without_denied(responses)
     # An instruction can be withdrawn from its queue although no result has cancelled it.
-    is_taken_back |= any(one.reference == name_withdrawal(one.about) for one in answers)
+    is_cancel_requested |= any(one.reference == name_withdrawal(one.about) for one in answers)
     hold = None
     if answers:
         # An answered instruction no longer waits to be sent, so a leftover hold does not count.
-        progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
+        progress = progress_of(instruction, answers, is_cancel_requested=is_cancel_requested)
         # The custodian denies a reversal that a person had recorded. The instruction has settled after all,
         # although the trade no longer wants it, so a person must act.
         has_denial = len(answers) < len(responses)
         if has_denial and standing is Standing.CANCELLED and progress.state is State.SETTLED:
             standing = Standing.KEPT
-        progress, standing = _reconciled(progress, standing, is_taken_back=is_taken_back)
+        progress, standing = _reconciled(progress, standing, is_cancel_requested=is_cancel_requested)
     else:
         if held is not None:
             hold = parse_hold(held)
@@ -192,7 +192,7 @@ def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> Instruction
         else:
             progress = Progress(_STATES[standing])
     return InstructionRecord(
-        lei, trade, instruction, answers, is_taken_back, progress, standing, hold, number, key
+        lei, trade, instruction, answers, is_cancel_requested, progress, standing, hold, number, key
     )
 
 
@@ -210,13 +210,15 @@ def _without_denied(responses: list[StoredResponse]) -> tuple[CustodianAnswer, .
     return tuple(reversed(found))
 
 
-def _reconciled(progress: Progress, stored: Standing, *, is_taken_back: bool) -> tuple[Progress, Standing]:
+def _reconciled(
+    progress: Progress, stored: Standing, *, is_cancel_requested: bool
+) -> tuple[Progress, Standing]:
     """Derive the standing from the custodian's answers, unless the stored standing knows more.
 
     300 of 700 have settled, and the rest is cancelled. The answers give KEPT, but a stored SETTLED stays: the
     trade was amended to 300.
     """
-    standing = standing_at(progress, is_taken_back=is_taken_back)
+    standing = standing_at(progress, is_cancel_requested=is_cancel_requested)
     if (stored, standing) == (Standing.KEPT, Standing.SETTLED):
         return progress, stored  # the trade has changed since
     if (

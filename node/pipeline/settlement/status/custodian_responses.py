@@ -184,7 +184,7 @@ def _is_known_duplicate(record: InstructionRecord, answer: CustodianAnswer) -> b
     """Return whether a response is marked as a duplicate, and leaves its instruction as it is."""
     if not has_marker(answer, Marker.DUPLICATE):
         return False
-    progress = partial(progress_of, record.instruction, is_taken_back=record.is_taken_back)
+    progress = partial(progress_of, record.instruction, is_cancel_requested=record.is_cancel_requested)
     return progress(record.answers) == progress((*record.answers, answer))
 
 

@@ -82,7 +82,7 @@ class TariffCheck:
 class OpenTrade:
     """An open trade according to its released results. broker, investor: LEIs.
 
-    security, english_security: its display names. spoke: the sides that have sent something.
+    security, english_security: its display names. senders: the sides that have sent something.
     block: the block's differences.
     funds: the unmatched funds. over: the sides whose allocations exceed their block. held: set if a result
     stays unreleased unusually long. refusal: the rejection of the viewer's last message. corrects: the
@@ -103,7 +103,7 @@ class OpenTrade:
     currency: str | None = None
     bond: BondTerms | None = None
     english_security: str | None = None
-    spoke: frozenset[Role] = frozenset(Role)
+    senders: frozenset[Role] = frozenset(Role)
     references: Mapping[Role, tuple[str, ...]] = field(default_factory=dict)
     block: tuple[Difference, ...] = ()
     funds: tuple[FundState, ...] = ()

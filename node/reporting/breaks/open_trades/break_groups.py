@@ -174,7 +174,7 @@ def build_group(found: Sequence[TradeWithReason], reader: BreakViewer) -> BreakG
     trades = tuple(trade for trade, _ in found)
     parted = tuple((trade, each) for trade, reason in found for each in reason.parted)
     if found[0][1].kind is ReasonKind.NEARLY:  # both sides' trades list each difference
-        parted = tuple(place for place in parted if reader.role in place[0].spoke) or parted
+        parted = tuple(place for place in parted if reader.role in place[0].senders) or parted
     nets = [one for trade in trades for one in _nets(trade)] if parted else []
     return BreakGroup(
         reader=reader,

@@ -28,12 +28,12 @@ class CorrectionFinder:
         if self._listed is not listed:
             paired = defaultdict[Deal, list[IndexedTrade]](list)
             for trade in listed:
-                if len(trade.spoke) > 1:
+                if len(trade.senders) > 1:
                     paired[_deal(trade)].append(trade)
             known, self._known = self._known, {}
             unchanged = {deal for deal, trades in paired.items() if self._paired.get(deal) == trades}
             for trade in listed:
-                if len(trade.spoke) == 1 and (deal := _deal(trade)) in paired:
+                if len(trade.senders) == 1 and (deal := _deal(trade)) in paired:
                     before = known.get(trade.id)
                     if before is None or before[0] != trade or deal not in unchanged:
                         before = trade, find_own_corrected(view, institution, trade)
@@ -46,7 +46,7 @@ class CorrectionFinder:
 def find_own_corrected(view: StoreReader, institution: str, trade: IndexedTrade) -> tuple[str, ...]:
     """Return the institution's earlier messages that its unmatched trade probably corrects."""
     own = Role.BROKER if trade.broker == institution else Role.INVESTOR
-    return find_corrected(view.connection, trade.id) if own in trade.spoke else ()
+    return find_corrected(view.connection, trade.id) if own in trade.senders else ()
 
 
 def _deal(trade: IndexedTrade) -> Deal:

@@ -49,4 +49,4 @@ class DuplicateFinder:
 def _is_own_alone(trade: IndexedTrade, institution: str) -> bool:
     """Check whether only this institution has sent its side of the trade."""
     own = Role.BROKER if trade.broker == institution else Role.INVESTOR
-    return trade.spoke == {own}
+    return trade.senders == {own}

@@ -137,7 +137,7 @@ class OpenTradeReader:
 def read_open_trade(view: StoreReader, institution: str, listed: IndexedTrade, at: datetime) -> OpenTrade:
     """Read one trade's details, with its probable counterpart if it is unmatched."""
     (trade,) = OpenTradeReader().of(view, institution, [listed], at)
-    if len(trade.spoke) > 1:
+    if len(trade.senders) > 1:
         return trade
     trade = _with_partner(view, trade, find_near_match(view.connection, trade.id))
     return replace(trade, corrects=find_own_corrected(view, institution, listed))
@@ -171,10 +171,10 @@ def _read(view: StoreReader, listed: IndexedTrade, securities: SecurityNames) ->
         quantity=_plain(listed.quantity),
         price=_plain(listed.price),
         currency=listed.currency,
-        spoke=listed.spoke,
+        senders=listed.senders,
         references={Role.BROKER: listed.broker_references, Role.INVESTOR: listed.investor_references},
     )
-    if listed.spoke == {Role.BROKER} and (stated := read_coverage(view.connection, listed.id)):
+    if listed.senders == {Role.BROKER} and (stated := read_coverage(view.connection, listed.id)):
         is_confirmed = stated.has_confirmations and stated.is_confirmed and not stated.is_withheld
         trade = replace(trade, is_confirmed_alone=is_confirmed)
     return _with_results(view, trade, listed) if listed.changed is not None else trade
@@ -322,8 +322,8 @@ def _perhaps_meant(listed: Iterable[IndexedTrade]) -> tuple[IndexedTrade, ...]:
     """Return the unpaired trades that nearly match one from the other side."""
     alone = defaultdict[Role, list[IndexedTrade]](list)
     for trade in listed:
-        if len(trade.spoke) == 1:
-            alone[next(iter(trade.spoke))].append(trade)
+        if len(trade.senders) == 1:
+            alone[next(iter(trade.senders))].append(trade)
     few, many = sorted((alone[Role.BROKER], alone[Role.INVESTOR]), key=len)
     near_many = _like_any(many, few)
     return *near_many, *_like_any(few, near_many)
@@ -347,7 +347,7 @@ def _group_equal_trades(listed: Iterable[IndexedTrade]) -> list[list[str]]:
     """Group the unpaired trades that both parties have sent with equal economics and price."""
     groups = defaultdict[Hashable, list[IndexedTrade]](list)
     for one in listed:
-        if one.status is TradeStatus.UNMATCHED and len(one.spoke) == 1 and one.quantity is not None:
+        if one.status is TradeStatus.UNMATCHED and len(one.senders) == 1 and one.quantity is not None:
             deal = one.side, one.isin or one.japan_code, one.trade_date
             groups[one.broker, one.investor, deal, one.quantity, one.price].append(one)
-    return [[one.id for one in group] for group in groups.values() if len({one.spoke for one in group}) > 1]
+    return [[one.id for one in group] for group in groups.values() if len({one.senders for one in group}) > 1]

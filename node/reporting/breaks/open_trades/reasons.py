@@ -178,7 +178,7 @@ def _apply_tariff(reason: BreakReason, tariff: TariffCheck) -> BreakReason:
 def _alone(trade: OpenTrade, reader: Role) -> BreakReason:
     """Classify a trade without a counterpart."""
     if trade.overruled_by:
-        return _of(Kind.OVERRULED, next(iter(trade.spoke)))
+        return _of(Kind.OVERRULED, next(iter(trade.senders)))
     if trade.is_crowded:
         return BreakReason(Kind.CROWDED, BOTH)
     if trade.partner is not None:
@@ -192,10 +192,10 @@ def _alone(trade: OpenTrade, reader: Role) -> BreakReason:
         return _of(Kind.TWICE, reader)
     if trade.repeats:
         return _of(Kind.AGREED, reader)
-    if len(trade.spoke) > 1:
+    if len(trade.senders) > 1:
         return BreakReason(Kind.HELD, NOBODY)  # both have sent; the result is pending
-    (spoke,) = trade.spoke
-    return _of(Kind.ONE_SIDED, OTHER[spoke])
+    (sender,) = trade.senders
+    return _of(Kind.ONE_SIDED, OTHER[sender])
 
 
 def _over(trade: OpenTrade) -> BreakReason:

@@ -100,7 +100,7 @@ def build_break_item(
         fields |= {"waits_for": WaitsFor.THEM, "awaited": cause.whose}
     elif kind is QueueCause.REJECTED and details.refusal is not None:
         fields |= describe_rejection(details.refusal, files)
-        if role_in(trade, builder.institution) not in trade.spoke and details.refusal.reference:
+        if role_in(trade, builder.institution) not in trade.senders and details.refusal.reference:
             fields["reference"] = details.refusal.reference
     elif kind is QueueCause.REFUSED:
         fields |= _describe_rejected_funds(trade, details)

@@ -136,7 +136,7 @@ class RejectionFinder:
         hours = EntryTimes(view.connection)
         for trade in listed if found else ():
             own = Role.BROKER if trade.broker == institution else Role.INVESTOR
-            last = hours.at(trade.changed or trade.opened) if own in trade.spoke else 0
+            last = hours.at(trade.changed or trade.opened) if own in trade.senders else 0
             if found[0].at > last:
                 names = list_trade_names(view.connection, trade)
                 numbers = {name.encode() for name in names if len(name) >= NUMBER_CHARACTERS_MIN}

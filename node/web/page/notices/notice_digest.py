@@ -66,9 +66,9 @@ class NoticeDigest:
         """The number of items that are near their deadline, or past it."""
         return sum(bool(one.reminder) for one in self.tasks.values())
 
-    def count_new(self, told: Collection[str]) -> int:
+    def count_new(self, announced: Collection[str]) -> int:
         """Count the recipient's own items that no earlier notice had."""
-        return sum(one.topic in self.topics and one.topic not in told for one in self.tasks.values())
+        return sum(one.topic in self.topics and one.topic not in announced for one in self.tasks.values())
 
     def count_causes(self) -> dict[str, list[NoticeLine]]:
         """Count each firm's items by cause, the earliest deadline first."""
@@ -111,10 +111,10 @@ def select_tasks(
 
 
 def write_mail(
-    digest: NoticeDigest, told: Collection[str], say: Translator, zone: ZoneInfo, link: str
+    digest: NoticeDigest, announced: Collection[str], say: Translator, zone: ZoneInfo, link: str
 ) -> tuple[str, str]:
     """Return a mail's subject and text. The subject has no name, so no user's text is in a header."""
-    lines = [_summarize(digest, told, say)]
+    lines = [_summarize(digest, announced, say)]
     if digest.covered:
         lines.append(say("notice_as_deputy", names=", ".join(map(_one_line, sorted(digest.covered)))))
     for firm, causes in digest.count_causes().items():
@@ -125,13 +125,13 @@ def write_mail(
 
 
 def write_post(
-    digest: NoticeDigest, told: Collection[str], say: Translator, zone: ZoneInfo, link: str
+    digest: NoticeDigest, announced: Collection[str], say: Translator, zone: ZoneInfo, link: str
 ) -> str:
     """Return the JSON for a firm's webhook. A chat reads markup in `text`, so that has no name's symbols."""
     [(firm, causes)] = digest.count_causes().items()
     name = _one_line("".join(one if one.isalnum() else " " for one in digest.firms[firm]))
     lines = [
-        f"Yakujo, {name}: {_summarize(digest, told, say)}",
+        f"Yakujo, {name}: {_summarize(digest, announced, say)}",
         *(_describe(one, say, zone) for one in causes),
     ]
     content: Mapping[str, object] = {
@@ -139,7 +139,7 @@ def write_post(
         "firm": digest.firms[firm],
         "lei": firm,
         "count": len(digest.tasks),
-        "new": digest.count_new(told),
+        "new": digest.count_new(announced),
         "due": digest.due,
         "causes": [
             {"cause": one.cause, "count": one.items, "deadline": one.deadline.isoformat()} for one in causes
@@ -153,8 +153,8 @@ def _name_topic(*parts: object) -> str:
     return blake2b("\n".join(map(str, parts)).encode(), digest_size=8).hexdigest()
 
 
-def _summarize(digest: NoticeDigest, told: Collection[str], say: Translator) -> str:
-    return say("notice_summary", count=len(digest.tasks), new=digest.count_new(told), due=digest.due)
+def _summarize(digest: NoticeDigest, announced: Collection[str], say: Translator) -> str:
+    return say("notice_summary", count=len(digest.tasks), new=digest.count_new(announced), due=digest.due)
 
 
 def _describe(count: NoticeLine, say: Translator, zone: ZoneInfo) -> str:

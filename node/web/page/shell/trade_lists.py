@@ -95,7 +95,7 @@ def search_trade_lines(
     backlog = BacklogReader(store.connection, store.settings.clients)
     for trade in found.trades:
         is_broker = trade.broker == rights.institution
-        is_silent = (Role.BROKER if is_broker else Role.INVESTOR) not in trade.spoke
+        is_silent = (Role.BROKER if is_broker else Role.INVESTOR) not in trade.senders
         line = _line(
             trade,
             trade.id,

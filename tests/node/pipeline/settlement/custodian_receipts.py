@@ -8,7 +8,7 @@ from scenes.settlement.custodians import custodian_of
 
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.instruction import Movement, QuantityType
-from canonical.settlement.next_step import taking_back
+from canonical.settlement.next_step import build_cancellation
 from canonical.trade import SettlementSide
 from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 from node.pipeline.terms.code_lookup import MasterDataIndex
@@ -51,7 +51,7 @@ SENT = replace(
     quantity_type=QuantityType.UNITS,
 )
 """500 shares at 231.15 for EUR 115,517.21, traded on 2026-12-18 for 2026-12-22."""
-OWN, CANCEL = SENT.reference, taking_back(SENT).reference
+OWN, CANCEL = SENT.reference, build_cancellation(SENT).reference
 
 
 def receipt(answer: str, about: str = OWN, kind: str = "541"):

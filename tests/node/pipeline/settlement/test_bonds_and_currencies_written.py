@@ -18,7 +18,7 @@ from canonical.result import Result
 from canonical.security import SecurityKind
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement, QuantityType
-from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
+from canonical.settlement.next_step import Instructed, Standing, build_cancellation, next_instruction
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, KindStatement, decide_quantity_type
 from canonical.settlement.reconciliation import Tally
 from canonical.settlement.standing_details import StandingDetail, Traded, chosen
@@ -64,7 +64,7 @@ def sale_in_yen(rate=("EUR", "JPY", "162.5")):
 
 def written(standard, sent):
     custodian = custodian_of(standard, {})
-    for one in (taking_back(sent), sent):
+    for one in (build_cancellation(sent), sent):
         [raw] = custodian.instruct(one)
         [read] = custodian.decode(raw)
         assert read.problems == read.objections == ()

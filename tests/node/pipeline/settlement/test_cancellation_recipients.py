@@ -10,7 +10,7 @@ from scenes.settlement.instructed_custodians import custodian
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import Movement
-from canonical.settlement.next_step import taking_back
+from canonical.settlement.next_step import build_cancellation
 from node.core.store import instruction_table
 from node.core.store.instruction_table import DispatchState
 from node.core.store.store import open_store
@@ -44,7 +44,7 @@ def test_the_recipient_of_a_cancellation(tmp_path: Path, case: str):
         for name, (bic, fund) in files.items()
     }
     sent = instruction(Movement.RECEIVE)
-    cancellation, content = taking_back(sent), canonical_bytes(sent).decode()
+    cancellation, content = build_cancellation(sent), canonical_bytes(sent).decode()
     with closing(open_store(tmp_path / "node.db")) as connection:
         row = (
             sent.reference,

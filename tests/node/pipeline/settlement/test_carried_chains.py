@@ -22,7 +22,7 @@ from canonical.release.parties import Recipient, check_receiver
 from canonical.settlement.annotations import list_settlements, with_settlements
 from canonical.settlement.approved_details import list_own_statements, list_unapproved
 from canonical.settlement.instruction import Movement
-from canonical.settlement.next_step import build_release, list_changes, taking_back
+from canonical.settlement.next_step import build_cancellation, build_release, list_changes
 from canonical.settlement.participants import build_side, compare_sides
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
@@ -226,7 +226,7 @@ def test_a_hold_is_released_or_cancelled_by_the_standards_message():
     [command], [request] = (custodian(one).instruct(build_release(held)) for one in ("mt", "iso"))
     assert re.search(f"I530GLOBGB2L.*SAFE//A1:20C::PREV//{held.reference}:22F::SETT//YPRE", compact(command))
     assert f"<Id>A1<ReqDtls><Ref><AcctOwnrTxId>{held.reference}<HldInd><Ind>false" in compact(request)
-    assert b":23G:CANC" in custodian("mt").instruct(taking_back(held))[0]
+    assert b":23G:CANC" in custodian("mt").instruct(build_cancellation(held))[0]
     assert (list_changes(held, free), list_changes(free, held)) == (("hold",), ())
 
 

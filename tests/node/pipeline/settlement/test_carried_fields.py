@@ -30,7 +30,7 @@ from canonical.message import MESSAGE, Message
 from canonical.settlement.annotations import list_settlements, read_annotations, with_settlements
 from canonical.settlement.carried_fields import KNOWN_FIELDS, KnownField
 from canonical.settlement.instruction import Movement
-from canonical.settlement.next_step import list_changes, taking_back
+from canonical.settlement.next_step import build_cancellation, list_changes
 from canonical.trade import Settlement
 from node.consortium.setup.profiles import SettlementProfile
 from node.consortium.setup.settings import ClientSettings
@@ -315,7 +315,7 @@ def test_a_sese_023_has_the_place_where_the_schema_puts_it(version: str):
     assert f"</PlcOfTrad><PlcOfClr><Id>{EUREX}</Id></PlcOfClr><TradDt>" in re.sub(r"\s", "", raw.decode())
     if version == "002.11":
         assert_valid(raw, "iso")
-    assert custodian.instruct(taking_back(due))
+    assert custodian.instruct(build_cancellation(due))
 
 
 @pytest.mark.parametrize(
@@ -337,7 +337,7 @@ def test_a_field_that_cannot_be_written_holds_the_instruction(standard, pairs: s
     values = [dict(one.values) for one in caught.value.findings]
     assert [f"{one['field']}={one['value']}" for one in values] == pairs.split()
     assert {one.text_code for one in caught.value.findings} == {f"release_carried_{text}"}
-    assert custodian_of(standard, {}).instruct(taking_back(due)), "another release may have sent it"
+    assert custodian_of(standard, {}).instruct(build_cancellation(due)), "another release may have sent it"
 
 
 def test_an_own_layout_needs_a_rule_unless_the_field_only_informs():

@@ -71,13 +71,13 @@ def test_a_part_that_is_reported_again_under_another_reference_counts_once(
     said: list[CustodianAnswer], found: int
 ):
     sent = replace(instruction(Movement.RECEIVE), quantity=WHOLE)
-    assert progress_of(sent, said, is_taken_back=False).settled == found
+    assert progress_of(sent, said, is_cancel_requested=False).settled == found
 
 
 def test_a_partial_reversal_reduces_the_settled_cash():
     net = Money(amount=WHOLE * 5, currency="EUR")
     sent = replace(instruction(Movement.RECEIVE), quantity=WHOLE, net=net)
-    progress = progress_of(sent, [part("1", 1_000), part("2", 400, back=True)], is_taken_back=False)
+    progress = progress_of(sent, [part("1", 1_000), part("2", 400, back=True)], is_cancel_requested=False)
     assert (progress.settled, progress.settled_amount) == (600, 600 * 5)
 
 

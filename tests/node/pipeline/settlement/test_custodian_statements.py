@@ -361,7 +361,7 @@ async def test_a_person_can_record_that_nothing_of_a_partly_cancelled_instructio
         record = find_instruction(view.connection, bank.reference)
     assert is_uncancelled(record)
     answers = (*record.answers, build_cancelled(bank.reference, "by telephone"))
-    assert standing_of(record.instruction, answers, is_taken_back=True) is Standing.CANCELLED
+    assert standing_of(record.instruction, answers, is_cancel_requested=True) is Standing.CANCELLED
 
 
 async def test_a_pending_line_of_a_cancelled_instruction_is_queued(bank: Bank):

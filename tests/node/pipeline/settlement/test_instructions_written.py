@@ -13,7 +13,7 @@ from scenes.settlement.custodians import custodian_of, custodian_settings
 from canonical.amounts import Charge, Price
 from canonical.identifiers import Party
 from canonical.settlement.instruction import Function, Movement, QuantityType
-from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
+from canonical.settlement.next_step import Instructed, Standing, build_cancellation, next_instruction
 from node.pipeline.clients.client import Client
 
 
@@ -27,7 +27,7 @@ def test_a_firm_with_another_bic_is_not_instructed_anew():
 @pytest.mark.parametrize("movement", Movement)
 def test_an_instruction_and_its_cancellation_are_valid(standard: str, movement: Movement):
     custodian = custodian_of(standard, {})
-    for told in (instruction(movement), taking_back(instruction(movement))):
+    for told in (instruction(movement), build_cancellation(instruction(movement))):
         [raw] = custodian.instruct(told)
         [read] = custodian.decode(raw)
         assert read.problems == ()

@@ -84,7 +84,9 @@ def with_chain(side: str, place: str, agent: str):
     return "<SttldAmt>", f"<{side}SttlmPties>{chain}</{side}SttlmPties><SttldAmt>"
 
 
-def after(*texts: str, sent: SettlementInstruction = SENT, is_taken_back: bool = False, tolerance: int = 0):
+def after(
+    *texts: str, sent: SettlementInstruction = SENT, is_cancel_requested: bool = False, tolerance: int = 0
+):
     """The instruction's progress after these messages."""
     parser, answers = MessageParser(MasterDataIndex(network())), []
     for number, text in enumerate(texts):
@@ -96,7 +98,7 @@ def after(*texts: str, sent: SettlementInstruction = SENT, is_taken_back: bool =
         assert isinstance(item, ParsedCustodianResponse), item
         answer = with_tolerance(item.answer, sent, Decimal(tolerance))
         answers.append(with_discrepancies(answer, item.confirms, sent) if item.confirms else answer)
-    return progress_of(sent, answers, is_taken_back=is_taken_back)
+    return progress_of(sent, answers, is_cancel_requested=is_cancel_requested)
 
 
 ACK, NAK = receipt("{451:0}"), receipt("{451:1}{405:T27}")
@@ -191,7 +193,7 @@ def test_the_state_after_some_messages(messages: list[str], state: str):
     ],
 )
 def test_only_a_dead_instruction_counts_as_cancelled(messages: list[str], state: str):
-    found = after(*messages, is_taken_back=True)
+    found = after(*messages, is_cancel_requested=True)
     assert (found.state, found.unknown_codes) == (state, ())
 
 
@@ -227,7 +229,7 @@ SPLIT = status("IPRC//CAND", reason="CANZ")
 )
 def test_no_answer_in_any_order_ends_a_replaced_instruction(others: list[str]):
     for messages in permutations([SPLIT, *others]):
-        found = after(*messages, is_taken_back=True)
+        found = after(*messages, is_cancel_requested=True)
         assert (found.is_dead, found.is_replaced, found.is_cancellation_refused) == (False, True, True)
 
 
@@ -245,12 +247,12 @@ def test_a_denial_as_settled_takes_back_a_confirmed_cancellation(reasons, is_dea
     part = edited(MT, "UNIT/500,", "UNIT/100,", "EUR115517,21", "EUR23103,44")
     known = {"CAND": status("CPRC//CAND", CANCEL), "part": part}
     messages = (known.get(one) or status("CPRC//DEND", CANCEL, one) for one in reasons.split())
-    assert after(*messages, is_taken_back=True).is_dead is is_dead
+    assert after(*messages, is_cancel_requested=True).is_dead is is_dead
 
 
 def test_a_replaced_instruction_awaits_its_answer_or_settles():
-    assert after(SPLIT, is_taken_back=True).state == "cancellation_requested"
-    assert after(SPLIT, status("CPRC//DEND", OWN, "DCAN"), is_taken_back=True).is_cancellation_refused
+    assert after(SPLIT, is_cancel_requested=True).state == "cancellation_requested"
+    assert after(SPLIT, status("CPRC//DEND", OWN, "DCAN"), is_cancel_requested=True).is_cancellation_refused
     found = after(SPLIT, MT)
     assert (found.state, found.is_replaced) == ("settled", False)
 

@@ -13,7 +13,7 @@ from scenes.settlement.custodians import custodian_settings
 from canonical.amounts import Charge, Money
 from canonical.release.finding import Supplier
 from canonical.settlement.instruction import Movement
-from canonical.settlement.next_step import taking_back
+from canonical.settlement.next_step import build_cancellation
 from canonical.settlement.participants import build_side
 from canonical.settlement.would_fail import lacking
 from node.consortium.setup.settings import ClientSettings
@@ -104,7 +104,7 @@ def test_an_instruction_is_held_exactly_if_the_depository_rejects_it(standard, p
         assert bool(rejections := check_instruction(raw)) == bool(needs), rejections
     elif not needs and place[:8] in NUMBERED and "participant" in side:
         assert side["participant"].rpartition("/")[2].encode() + b"</Id>" in raw
-    assert custodian.instruct(taking_back(sale))
+    assert custodian.instruct(build_cancellation(sale))
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from canonical.amounts import Charge, Fee, FeeKind, Money
 from canonical.identifiers import Party
 from canonical.message import Role
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
-from canonical.settlement.next_step import taking_back
+from canonical.settlement.next_step import build_cancellation
 from canonical.trade import SettlementSide, TransactionType
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings
@@ -158,8 +158,8 @@ def test_a_wrong_mapping_holds_the_instruction(tmp_path: Path, name: str, old: s
     [
         ("MT541", '"FAMT"', '"UNIT"', replace(SALE, quantity_type=QuantityType.FACE_AMOUNT), "quantity type"),
         ("MT543", 'message = "MT543"', 'message = "MT541"', SALE, "MT541"),
-        ("MT541", 'to = "cancels"', 'to = "reference"', taking_back(SALE), "cancelled reference"),
-        ("sese.020", 'to = "cancels"', 'to = "reference"', taking_back(SALE), "cancelled reference"),
+        ("MT541", 'to = "cancels"', 'to = "reference"', build_cancellation(SALE), "cancelled reference"),
+        ("sese.020", 'to = "cancels"', 'to = "reference"', build_cancellation(SALE), "cancelled reference"),
         ("sese.023", '"APMT"', '"FREE"', SALE, "direction"),
     ],
 )
@@ -173,7 +173,7 @@ def test_a_wrong_code_holds_the_instruction(
 def test_a_mapping_without_fees_still_cancels(tmp_path: Path):
     fees = (Fee(kind=FeeKind.STAMP, charge=euro("1")),)
     told = replace(SALE, fees=fees, net=Money(amount=Decimal("115516.21"), currency="EUR"))
-    assert with_mapping(tmp_path, "MT541", '"@fees/stamp"', '"accrued"').instruct(taking_back(told))
+    assert with_mapping(tmp_path, "MT541", '"@fees/stamp"', '"accrued"').instruct(build_cancellation(told))
 
 
 @pytest.mark.parametrize("standard", ["mt", "iso"])
@@ -181,7 +181,7 @@ def test_a_repo_is_never_written_as_a_trade(standard: str):
     repo = replace(SALE, terms=replace(SALE.terms, transaction_type=TransactionType.REPURCHASE))
     with pytest.raises(ReadBackError, match="marked as repurchase"):
         custodian_of(standard, {}).instruct(repo)
-    assert custodian_of(standard, {}).instruct(taking_back(repo))
+    assert custodian_of(standard, {}).instruct(build_cancellation(repo))
 
 
 OWN_FIELDS = """

@@ -25,7 +25,7 @@ from canonical.conditions import Conditions
 from canonical.settlement.annotations import read_annotations, with_settlements
 from canonical.settlement.conditions import list_conditions
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
-from canonical.settlement.next_step import build_release, taking_back
+from canonical.settlement.next_step import build_cancellation, build_release
 from canonical.settlement.participants import build_side
 from canonical.trade import Settlement
 from node.consortium.setup.profiles import SettlementProfile
@@ -162,7 +162,7 @@ def test_an_instruction_is_valid_or_held_for_its_real_cause(receiver):
         else:
             assert_valid(*bank.instruct(due, ()))
         if "format" not in causes:  # an earlier release may have sent it, whatever its conditions
-            assert_valid(*bank.instruct(taking_back(due)))
+            assert_valid(*bank.instruct(build_cancellation(due)))
         if due.is_on_hold:
             assert_valid(*bank.instruct(build_release(due)))
     assert outcomes[False] > 60
@@ -209,7 +209,9 @@ def test_a_party_whose_name_cannot_be_written_holds_the_instruction(standard: st
     with pytest.raises(UnfitError) as held:
         written(custodian(standard), other=other)
     assert [dict(one.values)["field"] for one in held.value.findings] == [field]
-    assert custodian(standard).instruct(taking_back(replace(instruction(Movement.RECEIVE), other=other)))
+    assert custodian(standard).instruct(
+        build_cancellation(replace(instruction(Movement.RECEIVE), other=other))
+    )
     assert "Muller" in written(custodian("mt"), other=build_side(chain | {"intermediary": "Müller"}))
     assert "日本カストディ銀行" in written(custodian("iso", "sese.023.001.13"), other=other)
 
@@ -277,7 +279,7 @@ def test_a_profile_sets_the_form_of_numbers_the_needs_and_the_version():
 )
 def test_cancellation_and_release_follow_the_instructions_version(versions, identifier):
     bank, due = custodian("iso", versions[0]), instruction(Movement.RECEIVE)
-    texts = [bank.instruct(one)[0].decode() for one in (due, taking_back(due), build_release(due))]
+    texts = [bank.instruct(one)[0].decode() for one in (due, build_cancellation(due), build_release(due))]
     for version, text in zip(versions, texts, strict=True):
         assert f"<MsgDefIdr>{version}<" in text
         assert f'xsd:{version}"' in text

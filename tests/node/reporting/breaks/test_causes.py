@@ -161,35 +161,35 @@ KINDS: list[tuple[str, dict[str, Any], str, str, str]] = [
     ),
     (
         "the manager has said nothing",
-        {**ALONE, "spoke": frozenset({Role.BROKER})},
+        {**ALONE, "senders": frozenset({Role.BROKER})},
         "they you",
         "Example Securities reports 1 trade for which you have sent nothing that matches.",
         "Example Securitiesから1件の通知あり、対応する貴社分がありません",
     ),
     (
         "the broker has said nothing",
-        {**ALONE, "spoke": frozenset({Role.INVESTOR})},
+        {**ALONE, "senders": frozenset({Role.INVESTOR})},
         "you they",
         "Example Securities has sent nothing that matches 1 trade of yours.",
         "Example Securitiesからの通知待ち(1件)",
     ),
     (
         "it would fit one of theirs but for one thing",
-        {**ALONE, "spoke": frozenset({Role.INVESTOR}), "partner": PARTNER},
+        {**ALONE, "senders": frozenset({Role.INVESTOR}), "partner": PARTNER},
         "both both",
         "Your trade and Example Securities' differ only in the quantity.",
         "Example Securitiesの約定と数量だけが不一致です",
     ),
     (
         "the manager has sent it twice",
-        {**ALONE, "spoke": frozenset({Role.INVESTOR}), "corrects": ("A-13",)},
+        {**ALONE, "senders": frozenset({Role.INVESTOR}), "corrects": ("A-13",)},
         "you you",
         "You have probably sent 1 trade with Example Securities twice, each time as new.",
         "Example Securities: 同じ約定を新規で2回送信した可能性があります(1件)",
     ),
     (
         "it fits several of theirs",
-        {**ALONE, "spoke": frozenset({Role.INVESTOR}), "candidates": 2},
+        {**ALONE, "senders": frozenset({Role.INVESTOR}), "candidates": 2},
         "both both",
         "1 trade of yours could belong to several of Example Securities'.",
         "Example Securitiesの約定に照合先の候補が複数あります(1件)",
@@ -286,7 +286,7 @@ def test_each_refusal_field_has_a_japanese_name():
 
 def test_a_rejection_is_known_only_to_its_sender():
     """The counterparty's node has no record of the rejection, so it only shows that it waits."""
-    alone = {**ALONE, "spoke": frozenset({Role.BROKER})}
+    alone = {**ALONE, "senders": frozenset({Role.BROKER})}
     sender, other = seen({**alone, "refusal": REFUSAL}, Role.INVESTOR), seen(alone, Role.BROKER)
     assert (sender.acts, sender.title.en) == (Acts.YOU, "Your message allocations.csv was rejected.")
     assert sender.text.en == "Field 売買区分: not one of 買, 売."
@@ -313,7 +313,7 @@ def test_one_habit_is_one_cause_with_its_money():
 
 
 def test_trades_without_figures_to_compare_are_shown_with_their_value():
-    alone = {**ALONE, "spoke": frozenset({Role.BROKER})}
+    alone = {**ALONE, "senders": frozenset({Role.BROKER})}
     trades = [replace(TRADE, id=f"{n:016x}", **alone) for n in range(3)]
     (cause,) = list_breaks(trades, READERS[Role.INVESTOR])
     assert cause.text.en == (
@@ -374,7 +374,7 @@ def test_each_trade_stands_once_and_what_needs_the_reader_first():
 def test_a_difference_that_keeps_two_trades_apart_is_counted_once():
     """Each side has a trade of its own, and the same difference stands at both."""
     halves = [
-        replace(TRADE, **ALONE, id=f"{n}{role.value:_>15}", spoke=frozenset({role}), partner=PARTNER)
+        replace(TRADE, **ALONE, id=f"{n}{role.value:_>15}", senders=frozenset({role}), partner=PARTNER)
         for n in range(2)
         for role in Role
     ]

@@ -39,8 +39,8 @@ async def test_the_index_has_the_trades_that_the_api_lists(scene: Scene):
             counted = index.counted(BROKER, DAY)
             assert counted == {"MAGR": 1, "MISM": 1, "NMAT": 1}
             alone, differing = index.list_day(BROKER, DAY, only_open=True)
-            assert (alone.broker_references, alone.spoke) == (("B3",), {Role.BROKER})
-            assert (differing.status, len(differing.spoke)) == (TradeStatus.MISMATCHED, 2)
+            assert (alone.broker_references, alone.senders) == (("B3",), {Role.BROKER})
+            assert (differing.status, len(differing.senders)) == (TradeStatus.MISMATCHED, 2)
             assert index.open_before(BROKER, DAY, 10) == []
             assert index.open_before(BROKER, DAY.replace(day=21), 1) == [alone]
 

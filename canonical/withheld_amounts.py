@@ -1,8 +1,8 @@
 """Decides which of the counterparty's messages a side may see, if each must state its amounts first.
 
-    copies(before, decision, submission, said)     the messages, also earlier ones, that an entry discloses
-    unheard_of(view, message)                      the funds whose amounts are still withheld
-    waits(view, message)                           whether there are any
+    copies(before, decision, submission, look_up)  the messages, also earlier ones, that an entry discloses
+    find_withheld(view, message)                   the funds whose amounts are still withheld
+    has_withheld_amounts(view, message)            whether there are any
 
 matching/4 records the disclosures (`Heard`), and all reports follow it. Earlier versions withhold nothing.
 """
@@ -33,11 +33,11 @@ from canonical.submission import Submission
 from canonical.trade import Allocation
 
 WithMoney = Confirmation | InvestorCalculation
-Said = Callable[[str], tuple[Message, ...]]
+MessageLookup = Callable[[str], tuple[Message, ...]]
 """A lookup of the canonical messages in a raw message, by its digest."""
 
 _WITHHELD = (*MONEY, AMOUNT)
-_AT_ONCE = {
+_KINDS_WITHOUT_AMOUNTS = {
     Kind.CONFIRMATION: Kind.EXECUTION_NOTICE,
     Kind.INVESTOR_CALCULATION: Kind.ALLOCATION_INSTRUCTION,
 }
@@ -51,17 +51,21 @@ class Copied(NamedTuple):
     source: str
 
 
-def copies(before: View, decision: Decision, submission: Submission, said: Said) -> Iterator[Copied]:
+def copies(
+    before: View, decision: Decision, submission: Submission, look_up: MessageLookup
+) -> Iterator[Copied]:
     """Yield the messages that an accepted entry discloses to each side. before: the state before it."""
     after, first = read_after(before, decision.changes), submission.messages[0]
     to = Role.INVESTOR if submission.sender == first.broker.lei else Role.BROKER
     yield from _of_entry(before, after, submission, to)
     for key, record in decision.changes.items():
         if isinstance(record, Heard):
-            yield from _since_now(before, before(key), record, after(_half_of(key)), submission, said)
+            yield from _iter_newly_disclosed(
+                before, before(key), record, after(_half_of(key)), submission, look_up
+            )
 
 
-def unheard_of(view: View, message: Message, reference: str = "") -> OfAccount:
+def find_withheld(view: View, message: Message, reference: str = "") -> OfAccount:
     """Return a predicate for the accounts of an accepted message whose amounts are still withheld.
 
     reference: selects another message of the same kind and author instead.
@@ -74,10 +78,10 @@ def unheard_of(view: View, message: Message, reference: str = "") -> OfAccount:
     return unheard(view, record.half) if record is not None else lambda _: False
 
 
-def waits(view: View, message: Message) -> bool:
+def has_withheld_amounts(view: View, message: Message) -> bool:
     """Return whether any amounts of an accepted message are still withheld from the counterparty."""
-    is_unheard = unheard_of(view, message)
-    return isinstance(message, WithMoney) and any(is_unheard(account_key(f.account)) for f in message.funds)
+    is_withheld = find_withheld(view, message)
+    return isinstance(message, WithMoney) and any(is_withheld(account_key(f.account)) for f in message.funds)
 
 
 def without_money(values: Values) -> Values:
@@ -96,12 +100,12 @@ def _of_entry(before: View, after: View, submission: Submission, to: Role) -> It
     parts: list[Message] = []
     kinds = [message.kind for message in submission.messages]
     for message in submission.messages:
-        if not isinstance(message, WithMoney) or not waits(after, message):
-            together.append(_as_news(before, message))
+        if not isinstance(message, WithMoney) or not has_withheld_amounts(after, message):
+            together.append(_drop_unseen_replaces(before, message))
             continue
-        if _AT_ONCE[message.kind] not in kinds and message.block is not None:
-            together.append(_at_once(message))
-        parts += _parts_of(message, _not(unheard_of(after, message)))
+        if _KINDS_WITHOUT_AMOUNTS[message.kind] not in kinds and message.block is not None:
+            together.append(_strip_amounts(message))
+        parts += _parts_of(message, _not(find_withheld(after, message)))
     yield from (
         Copied(to, tuple(some), submission.source) for some in (together, *([one] for one in parts)) if some
     )
@@ -111,49 +115,49 @@ def _not(is_so: OfAccount) -> OfAccount:
     return lambda account: not is_so(account)
 
 
-def _since_now(
+def _iter_newly_disclosed(
     view: View,
     before: Canonical | None,
     now: Heard,
     half: Canonical | None,
     submission: Submission,
-    said: Said,
+    look_up: MessageLookup,
 ) -> Iterator[Copied]:
     """Yield the newly disclosed parts of one side's earlier messages. view: the state before the entry."""
-    assert isinstance(half, Half), "it is there as long as something is heard of it"
+    assert isinstance(half, Half), "a side exists as long as its disclosures do"
     known = before.accounts if isinstance(before, Heard) else ()
     news = frozenset(now.accounts) - frozenset(known)
     to = Role.INVESTOR if half.role is Role.BROKER else Role.BROKER
     for source in (statement.source for statement in half.statements):
-        if source.kind not in _AT_ONCE or source.raw == submission.source:
+        if source.kind not in _KINDS_WITHOUT_AMOUNTS or source.raw == submission.source:
             continue
-        for message in said(source.raw):
+        for message in look_up(source.raw):
             if (message.kind, message.reference) == (source.kind, source.reference):
                 assert isinstance(message, WithMoney), "as its kind is"
                 # A message may come from another side, where some of its amounts were disclosed already.
-                withheld = frozenset(filter(unheard_of(view, message), sorted(news)))
+                withheld = frozenset(filter(find_withheld(view, message), sorted(news)))
                 for part in _parts_of(message, withheld.__contains__):
                     is_first = not any(account_key(fund.account) in known for fund in message.funds)
-                    told = part.model_copy(update={"replaces": None}) if is_first else part
-                    yield Copied(to, (told,), source.raw)
+                    copied = part.model_copy(update={"replaces": None}) if is_first else part
+                    yield Copied(to, (copied,), source.raw)
 
 
-def _as_news(before: View, message: Message) -> Message:
+def _drop_unseen_replaces(before: View, message: Message) -> Message:
     """Drop `replaces` if the counterparty never saw the amounts of the replaced message."""
     if message.replaces is None or not isinstance(message, WithMoney):
         return message
-    waited = unheard_of(before, message, message.replaces)
-    never_heard = all(waited(account_key(fund.account)) for fund in message.funds)
-    return message.model_copy(update={"replaces": None}) if never_heard else message
+    was_withheld = find_withheld(before, message, message.replaces)
+    is_unseen = all(was_withheld(account_key(fund.account)) for fund in message.funds)
+    return message.model_copy(update={"replaces": None}) if is_unseen else message
 
 
-def _at_once(message: WithMoney) -> Message:
+def _strip_amounts(message: WithMoney) -> Message:
     """Build the message without amounts that is disclosed while the amounts are withheld."""
     names = ("reference", "broker", "investor", "replaces", "links", "terms", "block", "as_stated")
-    said = {name: getattr(message, name) for name in names}
+    stated = {name: getattr(message, name) for name in names}
     if isinstance(message, Confirmation):
-        return ExecutionNotice(**said)
-    assert message.block is not None, "else it is told as it is"
+        return ExecutionNotice(**stated)
+    assert message.block is not None, "a message without a block is copied whole"
     average = message.block.price
     parts = tuple(
         Allocation(
@@ -166,7 +170,7 @@ def _at_once(message: WithMoney) -> Message:
         )
         for fund in message.funds
     )
-    return AllocationInstruction(**said, allocations=parts)
+    return AllocationInstruction(**stated, allocations=parts)
 
 
 def _parts_of(message: WithMoney, is_meant: OfAccount) -> Iterator[WithMoney]:
