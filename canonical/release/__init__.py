@@ -6,5 +6,5 @@ This question has one mechanism. Extend it, and add no second one.
 
 Do amounts depart from the signed tariff?
     `tariff_departures` compares them. node.reporting.breaks.open_trades.signed_tariff applies that to a
-    break, and node.web.trade_actions.rule_breaches to an action.
+    break, and node.workflow.trade_actions.rule_breaches to an action.
 """
