@@ -17,7 +17,7 @@ from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.checks.checks import InstructionChecks
 from node.pipeline.settlement.checks.facts import FactLoader
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.details.contradictions import OUTDATED_SSI
 from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
 from node.pipeline.settlement.records.holds import InstructionHold, find_hold, get_need
@@ -58,7 +58,7 @@ class InstructionTrial:
             client = custodians[0].name
             self._report.recent_instructions.update({sent.client: -1, client: 1})
         assert isinstance(result, Result), "as asked for"
-        self._dispatcher.send(TradeSide(connection, result, record.institution), record.instruction)
+        self._dispatcher.send(SideFacts(connection, result, record.institution), record.instruction)
         self._report.instructions[client] += 1
         if (hold := find_hold(connection, reference)) is not None:
             cause, reason = _describe_hold(hold)
@@ -70,7 +70,7 @@ class _LastingChecks(InstructionChecks):
 
     @override
     def run(
-        self, side: TradeSide, instruction: SettlementInstruction, custodians: Sequence[Client]
+        self, side: SideFacts, instruction: SettlementInstruction, custodians: Sequence[Client]
     ) -> tuple[Finding, ...]:
         findings = super().run(side, instruction, custodians)
         return tuple(finding for finding in findings if not _is_of_later_event(finding))

@@ -32,7 +32,7 @@ from node.pipeline.settlement.checks.outdated_details import share_outdated_deta
 from node.pipeline.settlement.checks.party_check import check_parties
 from node.pipeline.settlement.checks.position_check import PositionCheck
 from node.pipeline.settlement.checks.profile_needs import check_needs
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.details.guest_details import check_guest_details
 from node.pipeline.settlement.details.own_indicators import check_stamp_status, list_own_indicators
 from node.pipeline.settlement.records.holds import InstructionHold
@@ -52,13 +52,13 @@ from node.pipeline.trade_notes.clearance import (
 class _Candidate(NamedTuple):
     """A new instruction under check. fund: None if its messages are not available."""
 
-    side: TradeSide
+    side: SideFacts
     new: SettlementInstruction
     fund: AgreedFund | None
     custodians: Sequence[Client]
 
 
-_Probe: TypeAlias = Callable[[TradeSide, InstructionRecord], bool]
+_Probe: TypeAlias = Callable[[SideFacts, InstructionRecord], bool]
 
 
 class _Check(NamedTuple):
@@ -93,7 +93,7 @@ class InstructionChecks:
         self._last = _Check(self._check_lateness, may_fail_now=self._is_overdue)
 
     def run(
-        self, side: TradeSide, instruction: SettlementInstruction, custodians: Sequence[Client]
+        self, side: SideFacts, instruction: SettlementInstruction, custodians: Sequence[Client]
     ) -> tuple[Finding, ...]:
         """Return all reasons to hold an instruction."""
         fund = self._facts.find_fund(side.connection, side.result, account_key(instruction.account))
@@ -101,7 +101,7 @@ class InstructionChecks:
         findings = tuple(finding for check in self._checks for finding in check.run(candidate))
         return findings or tuple(self._last.run(candidate))
 
-    def may_fail_now(self, side: TradeSide, queued: InstructionRecord) -> bool:
+    def may_fail_now(self, side: SideFacts, queued: InstructionRecord) -> bool:
         """Return whether the instructions of an unchanged trade need all checks again before they leave."""
         probes = (check.may_fail_now for check in (*self._checks, self._last))
         return any(probe(side, queued) for probe in probes if probe is not None)
@@ -116,7 +116,7 @@ class InstructionChecks:
             request_clearance(connection, replace(note, is_answer=True))
         return self.conflicts.check(connection, result, new.role, unproven)
 
-    def _has_conflict(self, side: TradeSide, queued: InstructionRecord) -> bool:
+    def _has_conflict(self, side: SideFacts, queued: InstructionRecord) -> bool:
         return any(self.conflicts.check(side.connection, side.result, queued.instruction.role, ()))
 
     def _check_day(self, candidate: _Candidate) -> Iterable[Finding]:
@@ -131,7 +131,7 @@ class InstructionChecks:
         side, new, *_ = candidate
         return self.late_releases.check(side.connection, side.result, new)
 
-    def _is_overdue(self, _: TradeSide, queued: InstructionRecord) -> bool:
+    def _is_overdue(self, _: SideFacts, queued: InstructionRecord) -> bool:
         return is_overdue(self._network_state.now, queued, queued=0)
 
     def list_indicators(
@@ -165,7 +165,7 @@ def _check_quarantine(candidate: _Candidate) -> Iterator[Finding]:
         yield finding
 
 
-def _has_changing_neighbour(side: TradeSide, queued: InstructionRecord) -> bool:
+def _has_changing_neighbour(side: SideFacts, queued: InstructionRecord) -> bool:
     return has_changing_neighbour(side.connection, queued.instruction.reference)
 
 

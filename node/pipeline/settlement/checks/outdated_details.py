@@ -14,7 +14,7 @@ from canonical.journal.objections import shorten_digest
 from canonical.release.finding import THEIR_OUTDATED_SSI, Finding, Supplier, build_finding
 from canonical.settlement.agreed import AgreedFund
 from canonical.settlement.instruction import SettlementInstruction
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.details.contradictions import OUTDATED_SSI
 from node.pipeline.trade_notes.clearance import (
     find_cleared_position,
@@ -24,7 +24,7 @@ from node.pipeline.trade_notes.clearance import (
 
 
 def share_outdated_details(
-    side: TradeSide, fund: AgreedFund | None, new: SettlementInstruction, own: Iterable[Finding]
+    side: SideFacts, fund: AgreedFund | None, new: SettlementInstruction, own: Iterable[Finding]
 ) -> Iterator[Finding]:
     """Tell the counterparty whether the owner's details are outdated, and yield a finding if its own are.
 

@@ -77,7 +77,7 @@ from node.pipeline.settlement.checks.contested_trades import iter_contested
 from node.pipeline.settlement.checks.facts import FactLoader
 from node.pipeline.settlement.checks.order_budget import iter_beyond_order
 from node.pipeline.settlement.checks.rebookings import Figures, RebookingFinder, list_figures
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.records.final_results import (
     awaits_trust_bank,
     find_merged_result,
@@ -106,7 +106,7 @@ class PositionCheck:
         self._funds: tuple[str, list[str]] = ("", [])
         self._figures: tuple[str, Figures] = ("", set())
 
-    def check(self, side: TradeSide, new: SettlementInstruction, *, asks_always: bool) -> list[Finding]:
+    def check(self, side: SideFacts, new: SettlementInstruction, *, asks_always: bool) -> list[Finding]:
         """List why an instruction must wait, if it must. asks_always: the firm accepts no proof.
 
         A trade with an open request waits, because its instruction could settle before it is cancelled. For

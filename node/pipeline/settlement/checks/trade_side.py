@@ -14,7 +14,7 @@ from node.pipeline.trade_notes.clearance import count_answers
 
 
 @dataclass(frozen=True)
-class TradeSide:
+class SideFacts:
     """The facts that all funds of a side share, and that instructing one of them does not change.
 
     Each is read when the first fund needs it, so a side must not outlive the pass over its funds.

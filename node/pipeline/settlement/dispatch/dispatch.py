@@ -31,7 +31,7 @@ from node.pipeline.publishing.suspension import list_outdated_nodes
 from node.pipeline.settlement.checks.checks import BasisReader, InstructionChecks
 from node.pipeline.settlement.checks.facts import FactLoader
 from node.pipeline.settlement.checks.late_releases import is_instructed_by_hand
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.details.ssi_enrichment import may_be_settled_manually
 from node.pipeline.settlement.records.attempts import attempt_message, clear_failed_attempt, is_dismissed
 from node.pipeline.settlement.records.custodian_coverage import choose_unrouted_hold
@@ -89,7 +89,7 @@ class InstructionDispatcher:
         self._checks = checks
         self._withheld: tuple[tuple[str, int], bool] | None = None  # for one result and second
 
-    def issue(self, side: TradeSide, message: SettlementInstruction) -> bool:
+    def issue(self, side: SideFacts, message: SettlementInstruction) -> bool:
         """Decide a message if this host is its sender, or else await its record. True if it is now held."""
         connection, lei, sender = side.connection, side.lei, side.sender
         instruction, own = name_instruction(message), self._deliveries.sp
@@ -163,7 +163,7 @@ class InstructionDispatcher:
         # Nor does a provider on release 0.8.0, if the trade is older than the sender's last upgrade.
         return len(delegations) == 1 or since <= position
 
-    def send(self, side: TradeSide, message: SettlementInstruction, *, may_be_known: bool = False) -> bool:
+    def send(self, side: SideFacts, message: SettlementInstruction, *, may_be_known: bool = False) -> bool:
         """Dispatch a message to its custodians, or hold it; return whether it is dispatched.
 
         may_be_known: it may have been sent before, without a record.
@@ -218,7 +218,7 @@ class InstructionDispatcher:
         if _is_wanted(record, message) and message.function not in sent and text is not None:
             result = OUTCOME.validate_json(text)
             assert isinstance(result, Result), "as asked for"
-            side = TradeSide(connection, result, record.institution)
+            side = SideFacts(connection, result, record.institution)
             if not self.send(side, message, may_be_known=may_be_known):
                 return
         clear_failed_attempt(connection, (record.institution, record.trade, reference))
@@ -297,7 +297,7 @@ class InstructionDispatcher:
             hold_message(connection, message, InstructionHold(HoldReason.OVERDUE))
 
     def _dispatch(
-        self, side: TradeSide, message: SettlementInstruction, *, may_be_known: bool
+        self, side: SideFacts, message: SettlementInstruction, *, may_be_known: bool
     ) -> InstructionHold | None:
         """Dispatch a message and return None, or return why it is held. Raises what writing it raises."""
         connection, result = side.connection, side.result
@@ -358,7 +358,7 @@ class InstructionDispatcher:
         return now if self._withheld[1] else 0
 
     def _prepare(
-        self, side: TradeSide, message: SettlementInstruction, custodians: Sequence[Client]
+        self, side: SideFacts, message: SettlementInstruction, custodians: Sequence[Client]
     ) -> SettlementInstruction | InstructionHold:
         """Return a message with its quantity type, units or face amount, or the hold that stops it."""
         connection, result = side.connection, side.result
@@ -392,7 +392,7 @@ class InstructionDispatcher:
         return message
 
     def check_again(
-        self, side: TradeSide, queued: SettlementInstruction, custodians: Sequence[Client]
+        self, side: SideFacts, queued: SettlementInstruction, custodians: Sequence[Client]
     ) -> tuple[Finding, ...] | None:
         """Return the reasons for which `_prepare` would hold an instruction now; None if it would write none.
 
@@ -464,7 +464,7 @@ class InstructionDispatcher:
         return InstructionHold(HoldReason.UNWRITABLE, tuple(wrong))
 
 
-def _is_by_hand(side: TradeSide) -> bool:
+def _is_by_hand(side: SideFacts) -> bool:
     return side.has_answers and is_instructed_by_hand(side.connection, side.result.trade, side.lei)
 
 

@@ -37,7 +37,7 @@ from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.settlement.checks.advance_answers import answer_from_record
 from node.pipeline.settlement.checks.checks import BasisReader, InstructionChecks
 from node.pipeline.settlement.checks.facts import FactLoader, TradeFacts, is_following
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.details.ssi_changes import list_unsettled_trades, review_sent, review_ssi_change
 from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch.queued_instructions import QueueReview
@@ -270,17 +270,17 @@ class SettlementInstructor:
         is_first: bool,
     ) -> None:
         """Plan and execute each fund. held: gets the keys of the funds whose messages are held."""
-        side = TradeSide(connection, facts.result, lei, is_first)
+        side = SideFacts(connection, facts.result, lei, is_first)
         for key in facts.list_keys():
             instruct = partial(self._advance_fund, side, facts, key, held)
             attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
 
-    def _advance_fund(self, side: TradeSide, trade: TradeFacts, key: str, held: set[str]) -> None:
+    def _advance_fund(self, side: SideFacts, trade: TradeFacts, key: str, held: set[str]) -> None:
         for step in plan(self._facts.load_fund(side.connection, trade, key)):
             if self._execute(side, key, step):
                 held.add(key)
 
-    def _execute(self, side: TradeSide, key: str, step: Step) -> bool:
+    def _execute(self, side: SideFacts, key: str, step: Step) -> bool:
         """Record a step of a fund's plan, and dispatch it. Return whether it leaves an instruction held."""
         connection, (action, message) = side.connection, step
         match action:
@@ -482,7 +482,7 @@ class SettlementInstructor:
 
 
 def _write_down(
-    side: TradeSide, key: str, new: SettlementInstruction, standing: Standing
+    side: SideFacts, key: str, new: SettlementInstruction, standing: Standing
 ) -> SettlementInstruction:
     """Record a fund's next instruction, and return it with its final reference. key: an `account_key`."""
     connection, result = side.connection, side.result

@@ -30,7 +30,7 @@ from node.pipeline.outbound.attempt import SendAttempt
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.checks.checks import InstructionChecks
 from node.pipeline.settlement.checks.facts import FactLoader
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch.queued_copies import CopyReview
 from node.pipeline.settlement.records.final_results import last_final_result
@@ -43,7 +43,7 @@ from node.pipeline.settlement.records.withdrawals import (
     withdraw_queued,
 )
 
-_SideOpener: TypeAlias = Callable[[str, str], TradeSide | None]  # by LEI and trade
+_SideOpener: TypeAlias = Callable[[str, str], SideFacts | None]  # by LEI and trade
 
 
 class _Verdict(Enum):
@@ -161,7 +161,7 @@ class QueueReview:
             return _Verdict.STOP
         return _Verdict.WAIT if findings else _Verdict.LEAVE
 
-    def _check(self, side: TradeSide, client: str, record: InstructionRecord) -> tuple[Finding, ...] | None:
+    def _check(self, side: SideFacts, client: str, record: InstructionRecord) -> tuple[Finding, ...] | None:
         """Return the reasons to hold an instruction now; None if the plan has no such one for this client."""
         connection, result, queued = side.connection, side.result, record.instruction
         recipients = self._deliveries.find_recipients(connection, queued)
@@ -183,10 +183,10 @@ class QueueReview:
         return self._dispatcher.check_again(side, queued, recipients)
 
 
-def _open_side(connection: sqlite3.Connection, lei: str, trade: str) -> TradeSide | None:
+def _open_side(connection: sqlite3.Connection, lei: str, trade: str) -> SideFacts | None:
     """Return a side at its trade's last result; None while that is not final."""
     result = last_final_result(connection, trade)
-    return TradeSide(connection, result, lei) if result is not None else None
+    return SideFacts(connection, result, lei) if result is not None else None
 
 
 def _attempt(

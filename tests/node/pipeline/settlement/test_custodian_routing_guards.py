@@ -7,7 +7,7 @@ from scenes.settlement.guard_cases import BANK, custodian, given, rows, side, ss
 
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.settlement.checks.checks import InstructionChecks
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher
 from node.pipeline.settlement.records.holds import find_hold, format_hold
 from node.pipeline.ssis.ssi import SsiDecision, SsiProposal, next_decision_number
@@ -28,7 +28,7 @@ def issue(case, message) -> str:
     """Decide a message. Return each receiver with the address and account in its bytes, or else the hold."""
     checks = InstructionChecks(case.state, case.deliveries, case.loader)
     InstructionDispatcher(case.state, case.deliveries, case.loader, checks).issue(
-        TradeSide(case.store, case.result, INVESTOR), message
+        SideFacts(case.store, case.result, INVESTOR), message
     )
     sent = [
         " ".join(

@@ -12,7 +12,7 @@ from canonical.settlement.instruction import QuantityType
 from node.core.store import instruction_table
 from node.core.store.set_aside import WorkKind, set_aside
 from node.pipeline.settlement.checks.checks import InstructionChecks
-from node.pipeline.settlement.checks.trade_side import TradeSide
+from node.pipeline.settlement.checks.trade_side import SideFacts
 from node.pipeline.settlement.dispatch.dismissals import record_dismissal
 from node.pipeline.settlement.dispatch.dispatch import InstructionDispatcher, restore_quantity_type
 from node.pipeline.settlement.records.attempts import SENDER, attempt_instruction, name_attempt
@@ -46,7 +46,7 @@ def build_dispatcher(case) -> InstructionDispatcher:
 )
 def test_only_the_sender_decides_a_new_instruction(facts, expected):
     case = given(facts)
-    is_held = build_dispatcher(case).issue(TradeSide(case.store, case.result, INVESTOR), case.new)
+    is_held = build_dispatcher(case).issue(SideFacts(case.store, case.result, INVESTOR), case.new)
     assert (case.describe(), is_held) == expected
 
 
@@ -69,7 +69,7 @@ def test_only_the_sender_decides_a_new_instruction(facts, expected):
 )
 def test_a_cancellation_follows_its_instruction_or_withdraws_it(facts, expected):
     case = given(f"busted cancelling {facts}")
-    is_held = build_dispatcher(case).issue(TradeSide(case.store, case.last_result, INVESTOR), case.cancel)
+    is_held = build_dispatcher(case).issue(SideFacts(case.store, case.last_result, INVESTOR), case.cancel)
     assert (case.describe(), is_held) == (expected, "behind_instruction" in expected)
 
 
@@ -77,14 +77,14 @@ def test_a_cancellation_follows_its_instruction_or_withdraws_it(facts, expected)
 def test_a_replay_without_records_checks_nothing_and_keeps_known_recipients(facts, expected):
     case = given(f"standby no_records {facts}")
     case.serve(custodian(name="second"))
-    assert build_dispatcher(case).send(TradeSide(case.store, case.result, INVESTOR), case.new)
+    assert build_dispatcher(case).send(SideFacts(case.store, case.result, INVESTOR), case.new)
     assert case.read_column("SELECT client FROM delivery") == expected
 
 
 @table({"": False, "two_providers": True})
 def test_a_delivery_is_reported_only_to_a_second_provider(facts, expected):
     case = given(facts)
-    build_dispatcher(case).send(TradeSide(case.store, case.result, INVESTOR), case.new)
+    build_dispatcher(case).send(SideFacts(case.store, case.result, INVESTOR), case.new)
     [record] = case.list_published("dispatch")
     assert record.is_in_transit is expected
     assert instruction_table.read_dispatch(case.store, case.reference).recipients == {"custodian": BANK}
@@ -217,7 +217,7 @@ def test_an_earlier_release_sent_a_bond_by_face_amount(changes, bond, expected):
 def test_an_unwritable_cancellation_raises_an_alarm_and_names_its_fault(changes, details):
     case = given("sent busted cancelling")
     build_dispatcher(case).send(
-        TradeSide(case.store, case.last_result, INVESTOR), case.cancel.model_copy(update=changes)
+        SideFacts(case.store, case.last_result, INVESTOR), case.cancel.model_copy(update=changes)
     )
     assert case.describe() == "hold cancel, cancel unwritable, set aside"
     assert find_hold(case.store, case.cancel.reference).details == details
