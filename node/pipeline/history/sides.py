@@ -2,10 +2,10 @@
 
 import json
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from decimal import Decimal
-from functools import partial
-from typing import Any
+from functools import lru_cache, partial
+from typing import Any, TypeVar, cast
 
 from canonical.amounts import plain
 from canonical.base import Canonical
@@ -42,6 +42,9 @@ from node.core.store import decrypted_table
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
+_Record = TypeVar("_Record", bound=Canonical)
+_CACHED_CHARACTERS_MAX = 8_000  # a side with about six funds
+
 # An index key ends with a quantity, and ":" follows the digits. A card's first line is its side's id.
 _OF_DAY = """
     SELECT side.value FROM state AS list CROSS JOIN json_each(list.value, '$.cards') AS card
@@ -65,12 +68,12 @@ def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
 def load_head(connection: sqlite3.Connection, name: str) -> Half | None:
     """Return a side with all its notices and reports. A large one may lack single confirmations."""
     kept = _record(connection, half_key(name))
-    return Half.model_validate_json(kept) if kept is not None else None
+    return _parse_record(Half, kept) if kept is not None else None
 
 
 def _parse_side(connection: sqlite3.Connection, text: str) -> Half:
     """Parse a side's record, and add the funds that a large one keeps in their own."""
-    side = Half.model_validate_json(text)
+    side = _parse_record(Half, text)
     whole = open_state(connection)(half_key(side.id)) if may_be_part(side) else side
     return whole if isinstance(whole, Half) else side
 
@@ -279,9 +282,21 @@ def open_state(connection: sqlite3.Connection) -> View:
     def read(key: str) -> Canonical | None:
         query = "SELECT class, value FROM state WHERE key = ?"
         row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
-        return RECORDS[row[0]].model_validate_json(row[1]) if row else None
+        return _parse_record(RECORDS[row[0]], row[1]) if row else None
 
     return partial(read_whole, read)
+
+
+def _parse_record(kind: type[_Record], text: str) -> _Record:
+    """Parse a state record. Short ones are cached, because a table's rows have the same near matches."""
+    if len(text) > _CACHED_CHARACTERS_MAX:
+        return kind.model_validate_json(text)
+    return cast("_Record", _parse_short_record(kind.model_validate_json, text))
+
+
+@lru_cache(maxsize=320)  # a search for a near match reads up to 250 sides
+def _parse_short_record(parse: Callable[[str], Canonical], text: str) -> Canonical:
+    return parse(text)
 
 
 def _record(connection: sqlite3.Connection, key: str) -> str | None:
