@@ -179,7 +179,7 @@ def _is_needless_cancellation(view: View, decision: Decision, submission: Submis
 def _without_own_block(submission: Submission) -> Submission:
     """Consent without the split beside it: that was said before.
 
-    See node.pipeline.inbound.steps.agreed_block.
+    See node.pipeline.inbound.steps.consent.
     """
     words = [one for one in submission.messages if isinstance(one, Affirmation | ChangeResponse)]
     consents = {one.reference for one in words}

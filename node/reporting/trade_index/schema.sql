@@ -19,7 +19,7 @@ CREATE TABLE relationship (
 
 -- What trades are chosen by. Days are counted from the year 1, quantity and amount in ten-thousandths.
 -- would_fail: agreed, and a detail of its settlement is wrong or missing (node.reporting.trade_index.settlement_status).
--- Terms and figures are those that the broker sees (node.reporting.inspection.own_terms). If the investor sees others,
+-- Terms and figures are those that the broker sees (node.pipeline.trade_view.own_terms). If the investor sees others,
 -- the columns investor_* here and in `shown` have all of these; otherwise they are NULL.
 CREATE TABLE trade (
     number INTEGER PRIMARY KEY,

@@ -1,7 +1,7 @@
 """Compare a message with the earlier one that it cites, and reject it if the two do not fit.
 
 The sender may have meant either of two things, so nothing is replaced, cancelled or accepted. The rejection
-is an objection to the cited message, which holds its trade (node.pipeline.inbound.objections).
+is an objection to the cited message, which holds its trade (node.pipeline.trade_notes.objections).
 """
 
 import sqlite3
