@@ -177,10 +177,7 @@ def _is_needless_cancellation(view: View, decision: Decision, submission: Submis
 
 
 def _without_own_block(submission: Submission) -> Submission:
-    """Consent without the split beside it: that was said before.
-
-    See node.pipeline.inbound.steps.consent.
-    """
+    """Consent without the split beside it: that was said before."""
     words = [one for one in submission.messages if isinstance(one, Affirmation | ChangeResponse)]
     consents = {one.reference for one in words}
     new = [one for one in submission.messages if one in words or one.reference not in consents]

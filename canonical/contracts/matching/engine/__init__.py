@@ -53,7 +53,8 @@ The trade is compared and reported:
 All steps use:
     lifecycle                           the transition table
     book, side, statement, draft,       the state
-    links, figures
+    figures
+    links                               a side's order and block numbers, and whether two contradict
     storage                             its stored form; no other module imports versions 1 to 5
     fund_records                        a large open side is stored fund by fund
     features, earlier                   where the versions differ; what only 6 to 8 run

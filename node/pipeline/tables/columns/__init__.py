@@ -15,6 +15,8 @@ The meaning of each column:
     amounts, action_codes            infer amounts from their sums, and codes from a sample
     column_doubts, unread            find the meanings that are not proved; watch the text that is not read
 
+The headings that are recognised are in adapters.formats.delimited.column_names.
+
 Units and notation:
     units, currencies                settle each column's unit, and each row's currency
     date_orders                      checks the order of day and month against the file's own dates
