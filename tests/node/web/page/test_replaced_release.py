@@ -15,9 +15,9 @@ from node.web.page.shell import renderer
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """The folder of a release that can go."""
     folder = tmp_path / "release"
-    shutil.copytree(renderer._FOLDER / "templates", folder / "templates")
+    shutil.copytree(renderer._TEMPLATES, folder / "templates")
     kept = renderer._environment, renderer.get_translator
-    monkeypatch.setattr(renderer, "_FOLDER", folder)
+    monkeypatch.setattr(renderer, "_TEMPLATES", folder / "templates")
     for one in kept:
         one.cache_clear()
     yield folder
